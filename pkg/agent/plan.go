@@ -54,7 +54,8 @@ type Plan struct {
 	NodeFiles []filebackup.Mount `json:"nodeFiles,omitempty"`
 	// Secret gets the caller's credentials.
 	Secret        string            `json:"secret,omitempty"`
-	Defrag        string            `json:"defrag,omitempty"` // the CronJob's schedule
+	Credentials   string            `json:"credentials,omitempty"` // which ones, in words
+	Defrag        string            `json:"defrag,omitempty"`      // the CronJob's schedule
 	RemovesDefrag bool              `json:"removesDefrag,omitempty"`
 	Warnings      []warning.Warning `json:"warnings,omitempty"`
 

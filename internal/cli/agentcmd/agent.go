@@ -1,6 +1,7 @@
 package agentcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/handover"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/placement"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
@@ -56,8 +56,11 @@ type agentOptions struct {
 	proveEvery                            time.Duration
 	force                                 bool
 	files                                 agentFiles
+	dropped                               []string // recipients
+	flags                                 *pflag.FlagSet
 
-	place store.Location
+	place        store.Location
+	installedUID string // the --cluster-uid of the installed agents
 }
 
 // NewAgentCommand builds "kubectl etcd agent".
@@ -76,7 +79,9 @@ func newAgentOptions(s *cli.Session) agentOptions {
 
 // addAgentFlags adds the flags that install and manifest share, besides those of the backup.
 func (o *agentOptions) addAgentFlags(flags *pflag.FlagSet) {
+	o.flags = flags
 	o.addAgentName(flags)
+	flags.StringArrayVar(&o.dropped, "drop-recipient", nil, "stop encrypting for this public `KEY`, or file of keys; it still opens the earlier backups")
 	flags.StringVar(&o.envFrom, "env-from", "", "`SECRET` with the object store's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	flags.StringVar(&o.serviceAccount, "service-account", "", "`NAME` of a service account whose workload identity may use the object store")
 	flags.StringVar(&o.signFrom, "sign-key-from", "", "`SECRET` with the key to sign backups with, in its field sign-key")
@@ -108,7 +113,7 @@ func checkDaemonFlags(port int, proveEvery time.Duration) error {
 	return nil
 }
 
-// completeAgent checks the flags for the backup. Without a retention rule, it keeps 48 hours and 14 days.
+// completeAgent checks the flags for the backup.
 func (o *agentOptions) completeAgent() (err error) {
 	if o.Take(o.Getenv); o.Location == "" {
 		return cli.Usagef("--archive is missing: say where to store the backups").Hint("run this: %s", rerun.Set("--archive", rerun.Location))
@@ -125,9 +130,6 @@ func (o *agentOptions) completeAgent() (err error) {
 	}
 	if err := o.CompleteSchedule(); err != nil {
 		return err
-	}
-	if o.Keep.Rules.IsZero() && !o.Keep.All {
-		o.Keep.Within, o.Keep.Rules.Daily = "48h", 14
 	}
 	if err := o.files.check(); err != nil {
 		return err
@@ -181,7 +183,7 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 		Namespace: o.space, Name: o.name, Image: o.image, EnvFrom: o.envFrom, SignKey: o.signFrom, ServiceAccount: o.serviceAccount,
 		CA: files.CA, Cert: files.Cert, Key: files.Key, Folder: o.place.Folder(), Node: o.node, Nodes: o.readNodes(ctx, cluster, k),
 		Port: o.port, MetricsPort: metrics, StoreCA: agent.Certificates(ca), NodeFiles: o.files.mounts,
-		Args: o.args(cluster, id.Name, id.Etcd, uid),
+		Args: o.args(cluster, id.Name, id.Etcd, cmp.Or(uid, o.installedUID)),
 	}, id, nil
 }
 
@@ -238,10 +240,8 @@ func (o *agentOptions) args(c discover.Cluster, name, etcdName, uid string) []st
 	}
 	args = append(args, "--every", shortDuration(o.Every), "--flush", shortDuration(o.Flush), "--prove-every", shortDuration(o.proveEvery),
 		"--spool-max", o.SpoolMax, "--rate", o.Rate)
-	for _, r := range o.Recipients {
-		for _, key := range publicKeys(r) {
-			args = append(args, "--recipient", key)
-		}
+	for _, key := range keysOf(o.Recipients) {
+		args = append(args, "--recipient", key)
 	}
 	if o.NoEncryption {
 		args = append(args, "--no-encryption")
@@ -308,14 +308,4 @@ func (o *agentOptions) readNodes(ctx context.Context, c discover.Cluster, k *con
 func lacksRole(c discover.Cluster, pod discover.Pod) bool {
 	files, _ := placement.Certificate(c, "")
 	return pod.Name != "" && pod.NodeFiles == nil && pod.NodeReady && files != nil
-}
-
-// publicKeys returns the keys of a recipient: the recipient itself, or the lines of its file, which does not
-// exist in the pod. Both have already been parsed.
-func publicKeys(recipient string) []string {
-	content, err := input.ReadLines(recipient)
-	if err != nil {
-		return []string{string(input.Unquote([]byte(recipient)))}
-	}
-	return slices.DeleteFunc(input.List(string(content), "\n"), func(line string) bool { return strings.HasPrefix(line, "#") })
 }

@@ -30,6 +30,7 @@ type agentFiles struct {
 	wanted     bool
 	recipients []string
 	folders    []string
+	dropped    []string // keys of --drop-recipient
 
 	value  string // of the pods' --node-files: true, false, or empty if nobody has decided
 	mounts []filebackup.Mount
@@ -68,6 +69,10 @@ func (f *agentFiles) check() error {
 			return cli.AgainWithout(cli.Usagef("--node-files-folder %q is a folder on the nodes: use an absolute path below /", folder), "--node-files-folder", "--yes")
 		}
 	}
+	return f.checkRecipients()
+}
+
+func (f *agentFiles) checkRecipients() error {
 	recipients, err := store.ParseRecipients(f.recipients)
 	if err == nil && len(recipients) > 0 {
 		_, err = opensFor(nil, recipients) // age refuses some mixes
@@ -87,9 +92,12 @@ func (f *agentFiles) choose(cluster discover.Cluster, installed *corev1.PodSpec,
 	flag, was := f.given(), ""
 	if installed != nil {
 		was = agent.Flag(*installed, "--node-files")
-		if len(f.recipients) == 0 {
-			f.recipients = agent.Flags(*installed, "--node-files-recipient")
-		}
+		f.recipients = slices.Concat(agent.Flags(*installed, "--node-files-recipient"), f.recipients)
+	}
+	all := keysOf(f.recipients)
+	if f.recipients = withoutKeys(all, f.dropped); len(f.recipients) == 0 && len(all) > 0 {
+		return cli.Usagef("--drop-recipient would leave the node files without a key of their own").Hint(
+			"name their new key too: %s", rerun.Set("--node-files-recipient", rerun.Key))
 	}
 	switch {
 	case flag != "" && plain:
@@ -123,6 +131,9 @@ func (f *agentFiles) choose(cluster discover.Cluster, installed *corev1.PodSpec,
 func (o *agentOptions) completeFiles(ctx context.Context, cluster discover.Cluster, k *connect.Kubernetes, installed *corev1.PodSpec) error {
 	f := &o.files
 	if err := f.choose(cluster, installed, o.NoEncryption); err != nil {
+		return err
+	}
+	if err := f.checkRecipients(); err != nil { // now with those of the installed agents
 		return err
 	}
 	if !f.notice.IsZero() {
@@ -162,10 +173,8 @@ func (f *agentFiles) args() (args []string) {
 	if f.value != "" {
 		args = append(args, "--node-files="+f.value)
 	}
-	for _, r := range f.recipients {
-		for _, key := range publicKeys(r) {
-			args = append(args, "--node-files-recipient", key)
-		}
+	for _, key := range f.recipients {
+		args = append(args, "--node-files-recipient", key)
 	}
 	if f.on() {
 		args = append(args, "--node-files-root", filebackup.Root)

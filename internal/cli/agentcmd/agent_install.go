@@ -13,7 +13,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -32,8 +31,8 @@ const installLong = `Starts the continuous backup on the control plane nodes, an
 On kubeadm it includes the CA keys, so the bucket and archive-key.txt give full access to the cluster.
 
 It tries the store, shows its plan, and asks. It creates the private key archive-key.txt, unless that
-file exists or you give --recipient. It copies your keys for the store into a Secret, unless you give
---env-from or --service-account. Without an image, it copies this program to the nodes.
+file exists or you give --recipient. It copies the store's keys from your variables into a Secret,
+unless you give --env-from or --service-account. Without an image, it copies this program to the nodes.
 
 By default, every change is kept for 48 hours, and one full backup per day for 14 days.
 
@@ -43,8 +42,8 @@ On k3s and RKE2, keep the servers' token yourself. With an external etcd, the ag
 API servers.
 
 Run it again to change settings, to upgrade, after a node has joined, or to replace the single agent
-of an older manifest. The backup has no gap meanwhile. Settings that you leave out stay as they are;
-all --keep rules count as one setting.
+of an older manifest. The backup has no gap meanwhile. Settings that you leave out stay as they are.
+Rules and keys add up: 0 ends a rule, as in --keep-daily 0, and --drop-recipient removes a key.
 
 LOCATION is s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX for another S3 server, gs://…, azblob://…,
 or a folder on the nodes. Exit code 3 means that the backup runs, but something is missing.`
@@ -52,7 +51,6 @@ or a folder on the nodes. Exit code 3 means that the backup runs, but something 
 // installOptions are the options of "kubectl etcd agent install".
 type installOptions struct {
 	agentOptions
-	flags                         *pflag.FlagSet
 	yes, copyCredentials, untried bool
 	copyProxy                     bool
 
@@ -71,16 +69,15 @@ func (o *installOptions) command() *cobra.Command {
 		Args: cobra.MaximumNArgs(1),
 		RunE: cli.Run(o.complete, o.run),
 	}
-	o.flags = c.Flags()
+	o.addAgentFlags(c.Flags())
 	cli.AddYes(o.flags, &o.yes)
 	o.flags.BoolVar(&o.DryRun, "dry-run", false, "try the store and show the plan, and change nothing")
 	o.flags.StringVar(&o.image, "image", o.ReleaseImage, "container `IMAGE` that contains kubectl-etcd; without one, this program is copied to the nodes")
 	o.flags.StringArrayVar(&o.Identities, "identity", nil, "private key `FILE` to create or use (default "+defaultKeyFile+", or "+cli.IdentityEnv+")")
-	o.flags.BoolVar(&o.copyCredentials, "copy-credentials", false, "replace the installed agent's keys for the store with yours")
+	o.flags.BoolVar(&o.copyCredentials, "copy-credentials", false, "copy your keys for the store also from an AWS profile, or over the installed agent's")
 	o.flags.BoolVar(&o.copyProxy, "copy-proxy", false, "give the agents your proxy for the store (HTTPS_PROXY)")
 	o.flags.BoolVar(&o.untried, "skip-store-check", false, "don't use the store from this machine, because only the nodes can reach it")
 	o.flags.BoolVar(&o.force, "force", false, "go on although Argo CD or Flux manages the agent, or Cluster API would replace the nodes that get a copy")
-	o.addAgentFlags(o.flags)
 	o.addDefrag(o.flags, "add a CronJob that defragments the members that need it")
 	settings := pflag.NewFlagSet("backup", pflag.ContinueOnError)
 	o.AddArchiveFlags(settings)
@@ -141,7 +138,7 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	plan.Warnings = slices.Concat(plan.Warnings, site.warnings)
+	plan.Warnings, plan.Credentials = slices.Concat(plan.Warnings, site.warnings), o.way.login
 	if plan.Program == "" && request.CopyIfNotPulled {
 		o.fallback = fallback(ctx, o.Builds(), o.NodeProgram(o.Program), podsOn(site.cluster, request.Options.Node))
 	}
@@ -203,6 +200,9 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 	if err != nil {
 		return r, o.explainStore(err)
 	}
+	if err := o.checkCredentials(r.Store.Credentials); err != nil {
+		return r, err
+	}
 	o.place = r.Store.Location
 	if err := o.handOver(ctx, site, &r); err != nil {
 		return r, err
@@ -213,10 +213,8 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 	if r.Archive, err = store.NewArchive(r.Store.Bucket, id, store.Keys{Identities: o.key.identities}); err != nil {
 		return r, err
 	}
-	if earlier, _ := r.Archive.Timelines(ctx); len(earlier) > 0 && o.key.fresh != nil {
-		r.Store.Warnings = append(r.Store.Warnings, warning.Advisory("the archive has earlier backups, which the new key doesn't open: keep their key too"))
-	}
-	return r, nil
+	o.key.locked, err = o.key.missesEarlier(ctx, r.Archive)
+	return r, err
 }
 
 // mayCopy reports whether the program is copied to the nodes if they can't pull the image.

@@ -28,6 +28,7 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	views.Fact(s, "backups", "each change within %s, in full every %s", shortDuration(o.Flush), shortDuration(o.Every))
 	views.Fact(s, "keeps", "%s", strings.Join(o.Keep.Args(), " "))
 	views.Fact(s, "key", "%s", o.key.text(o.NoEncryption, len(o.Recipients)))
+	o.key.viewEarlier(s)
 	if files := o.key.changes(); len(files) > 0 {
 		views.Fact(s, "", "adds the archive's location to %s, as a comment", strings.Join(files, ", "))
 	}
@@ -51,6 +52,9 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 		views.Fact(s, "login", "the keys in Secret %s", o.envFrom)
 	case p.Secret != "":
 		views.Fact(s, "login", "copies your keys for the store into Secret %s", p.Secret)
+		if p.Credentials != "" {
+			views.Fact(s, "", "%s", p.Credentials)
+		}
 	}
 	o.way.view(s)
 	views.Fact(s, "agents", "DaemonSet %s/%s on %s", p.Namespace, p.Name, strings.Join(p.Nodes, ", "))
@@ -115,11 +119,14 @@ func (o *installOptions) viewInstalled(s *render.Screen, site *agentSite, r *age
 	}
 	viewKeep(s, site.cluster)
 	switch {
+	case r.ReadBack == agent.WithKey && o.key.locked:
+		views.Fact(s, "key", "%s opens only the new backups. Keep it away from the cluster", o.key.file)
 	case r.ReadBack == agent.WithKey && !o.NoEncryption:
 		views.Fact(s, "key", "%s opens the backup. Keep it away from the cluster: without it, no backup can be read", o.key.file)
 	case !o.NoEncryption:
 		views.Fact(s, "key", "no private key was tried; make sure that you have one, away from the cluster")
 	}
+	o.key.viewEarlier(s)
 	views.Warnings(s, r.Warnings)
 	for _, missing := range r.Missing {
 		views.Warning(s, warning.Advisory("%s", missing))

@@ -17,9 +17,11 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -33,6 +35,9 @@ type archiveKey struct {
 
 	opening []keyFile       // the files with a key for the archive
 	archive keyfile.Archive // for their comments
+
+	earlier []string // the installed agents' recipients, if they change
+	locked  bool     // the archive has backups that identities don't open
 }
 
 // keyFile is a file of --identity.
@@ -84,7 +89,7 @@ func (o *installOptions) chooseKey() (err error) {
 	case !opens && needed:
 		public := append(rerun.Each(keyfile.Recipients(o.key.identities)), rerun.Key)[0]
 		return cli.Usagef("%s is not the private key of any recipient", o.key.file).Hint(
-			"to encrypt with that key from now on, name its public key: %s", rerun.Set("--recipient", public))
+			"to encrypt for that key too, name its public key: %s", rerun.Set("--recipient", public))
 	case !opens:
 		o.key.identities = nil
 	}
@@ -93,6 +98,52 @@ func (o *installOptions) chooseKey() (err error) {
 		return !opens
 	})
 	return nil
+}
+
+// noteChange remembers the installed agents' recipients if the new ones differ.
+func (k *archiveKey) noteChange(had, next []string) {
+	if len(withoutKeys(had, next))+len(withoutKeys(next, had)) > 0 {
+		k.earlier = had
+	}
+}
+
+// missesEarlier reports whether the archive's oldest encrypted backup needs another private key.
+func (k archiveKey) missesEarlier(ctx context.Context, a *store.Archive) (bool, error) {
+	if len(k.identities) == 0 {
+		return false, nil
+	}
+	timelines, _ := a.Timelines(ctx) // the plan reports its errors
+	for _, t := range timelines {
+		c, err := a.Contents(ctx, t)
+		if err != nil {
+			return false, fmt.Errorf("check that %s opens the earlier backups: %w", k.file, err)
+		}
+		for _, b := range c.Bases {
+			switch r, err := a.OpenBase(ctx, t.ID, b); {
+			case errors.Is(err, store.ErrSealed):
+				return true, nil
+			case errors.Is(err, store.ErrDamaged), errors.Is(err, store.ErrNotFound): // or pruned just now
+			case err != nil:
+				return false, fmt.Errorf("check that %s opens the earlier backups: %w", k.file, err)
+			default:
+				if err := r.Close(); err != nil || b.Sealed {
+					return false, err
+				}
+			}
+		}
+	}
+	return false, nil
+}
+
+// viewEarlier says which other keys the user has to keep.
+func (k archiveKey) viewEarlier(s *render.Screen) {
+	const keep = "keep the old key too: the earlier backups and node files are not encrypted again"
+	switch {
+	case len(k.earlier) > 0:
+		views.Fact(s, "", "%s, and need the private key of %s", keep, strings.Join(k.earlier, " or "))
+	case k.locked:
+		views.Fact(s, "", "%s, and %s doesn't open them", keep, k.file)
+	}
 }
 
 // describeArchive sets what the key files are to say about the archive. Call it when o.place is complete.

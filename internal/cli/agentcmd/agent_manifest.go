@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -39,7 +40,7 @@ const manifestExample = `  # Back up continuously into an object store; then app
   kubectl etcd agent manifest --archive /mnt/etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml`
 
 const manifestLong = `Prints the YAML of the agents' DaemonSet, for GitOps. It is what agent install applies, but it needs
-an image, and nothing is tried or read back.
+an image, and nothing is tried or read back. Rules and keys add to those of the installed agents.
 
 A folder as archive must exist on the nodes. It ties the agent to one node, unless you say with
 --shared-folder that all control plane nodes have mounted the same storage there.
@@ -97,7 +98,9 @@ func (o *manifestOptions) complete(args []string) (err error) {
 	if err := o.completeAgent(); err != nil {
 		return err
 	}
-	_, err = o.WriterKeys(o.ArchiveFlags, nil)
+	quiet := *o.Session
+	quiet.ErrOut = io.Discard // the installed agents may add keys
+	_, err = quiet.WriterKeys(o.ArchiveFlags, nil)
 	return err
 }
 
@@ -112,11 +115,14 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	if !portGiven {
 		o.port = usualPort(cluster)
 	}
-	installed, node, err := o.installedAgent(ctx, cluster, k)
+	installed, node, replaced, err := o.installedAgent(ctx, cluster, k)
 	if err != nil {
 		if err := o.withoutInstalled(cluster, err); err != nil {
 			return err
 		}
+	}
+	if err := o.keepProtection(replaced); err != nil {
+		return err
 	}
 	if err := o.completeFiles(ctx, cluster, k, installed); err != nil {
 		return err
@@ -160,9 +166,24 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	return o.printManifest([]runtime.Object{agent.DaemonSet(options)})
 }
 
+// keepProtection adds the rules and the keys of the agents that the manifest replaces. replaced is empty if there are none.
+func (o *manifestOptions) keepProtection(replaced corev1.PodSpec) error {
+	o.installedUID = agent.Flag(replaced, "--cluster-uid")
+	o.signFrom = cmp.Or(o.signFrom, agent.OptionsOf(metav1.ObjectMeta{}, replaced).SignKey)
+	if err := o.keepRecipients(replaced); err != nil {
+		return err
+	}
+	if _, err := o.WriterKeys(o.ArchiveFlags, nil); err != nil {
+		return err
+	}
+	return o.completeRules(replaced)
+}
+
 // installedAgent returns the pod of the installed agents, or nil, and their node if they have only one. After an error, both
-// are what could be read.
-func (o *manifestOptions) installedAgent(ctx context.Context, c discover.Cluster, k *connect.Kubernetes) (pod *corev1.PodSpec, node string, err error) {
+// are what could be read. replaced is the pod of the DaemonSet with the manifest's name.
+func (o *manifestOptions) installedAgent(ctx context.Context, c discover.Cluster, k *connect.Kubernetes) (
+	pod *corev1.PodSpec, node string, replaced corev1.PodSpec, err error,
+) {
 	ctx, cancel := context.WithTimeout(ctx, connect.APITimeout)
 	defer cancel()
 	pods, unlisted := facts.AgentsEtcd(c).Pods(ctx, k.Client.CoreV1())
@@ -176,13 +197,13 @@ func (o *manifestOptions) installedAgent(ctx context.Context, c discover.Cluster
 	switch set, err := k.Apps.DaemonSets(o.space).Get(ctx, o.name, metav1.GetOptions{}); {
 	case err == nil: // its pods may be older, or gone
 		template := set.Spec.Template
-		return &template.Spec, cmp.Or(agent.OptionsOf(template.ObjectMeta, template.Spec).Node, node), nil
+		return &template.Spec, cmp.Or(agent.OptionsOf(template.ObjectMeta, template.Spec).Node, node), template.Spec, nil
 	case !apierrors.IsNotFound(err):
-		return pod, node, fmt.Errorf("read DaemonSet %s/%s: %w", o.space, o.name, err)
+		return pod, node, replaced, fmt.Errorf("read DaemonSet %s/%s: %w", o.space, o.name, err)
 	case apierrors.IsForbidden(unlisted): // as for install, the rights for one namespace are enough
-		return pod, node, nil
+		return pod, node, replaced, nil
 	}
-	return pod, node, unlisted
+	return pod, node, replaced, unlisted
 }
 
 // withoutInstalled refuses to guess the settings that a manifest takes from the installed agents. A wrong guess would upload the

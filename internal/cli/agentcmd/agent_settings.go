@@ -14,24 +14,28 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 )
 
-// keptFlags are the flags that install takes from the installed agent, unless the user gives one of the same group.
-var keptFlags = [][]string{
-	{"--archive-name"}, {"--archive-etcd"}, {"--every"}, {"--flush"}, {"--prove-every"}, {"--spool-max"}, {"--rate"}, {"--metrics"}, {"--agent-port"},
-	{"--recipient", "--no-encryption"},
-	append([]string{"--keep-all"}, backupcmd.KeepNames...),
-}
+// keptFlags are the flags with one value that install takes from the installed agent, unless the user gives them.
+var keptFlags = []string{"--archive-name", "--archive-etcd", "--every", "--flush", "--prove-every", "--spool-max", "--rate", "--metrics", "--agent-port"}
 
 // settle completes the options from the installed agent, the environment and the defaults, in that order.
 func (o *installOptions) settle(site *agentSite) error {
+	var pod corev1.PodSpec
 	if template := site.installed.Template(); template != nil {
-		if err := o.keepSettings(site.installed, template.Spec); err != nil {
+		pod = template.Spec
+		if err := o.keepSettings(site.installed, pod); err != nil {
 			return err
 		}
+	}
+	if err := o.keepRecipients(pod); err != nil {
+		return err
 	}
 	if !o.flags.Changed("agent-port") {
 		o.port = site.freePort
 	}
 	if err := o.completeAgent(); err != nil {
+		return err
+	}
+	if err := o.completeRules(pod); err != nil {
 		return err
 	}
 	if err := o.checkDefrag(o.flags); err != nil {
@@ -50,17 +54,22 @@ func (o *installOptions) settle(site *agentSite) error {
 	if err := o.Leave(off...); err != nil {
 		return err
 	}
-	return o.chooseKey()
+	if err := o.chooseKey(); err != nil {
+		return err
+	}
+	o.key.noteChange(agent.Flags(pod, "--recipient"), keysOf(o.Recipients))
+	return nil
 }
 
 // keepSettings fills in what the user has left out from an installed agent.
 func (o *installOptions) keepSettings(installed agent.Installed, pod corev1.PodSpec) error {
-	for _, group := range keptFlags {
-		if err := o.keepFlags(pod, group); err != nil {
+	for _, name := range keptFlags {
+		if err := o.keepFlag(pod, name); err != nil {
 			return err
 		}
 	}
 	was := installed.Options()
+	o.installedUID = agent.Flag(pod, "--cluster-uid")
 	o.Location = cmp.Or(o.Location, agent.Flag(pod, "--archive"))
 	if o.envFrom == "" && o.serviceAccount == "" && !o.copyCredentials && strings.Contains(o.Location, "://") {
 		o.envFrom, o.serviceAccount = was.EnvFrom, was.ServiceAccount
@@ -77,7 +86,7 @@ func (o *installOptions) keepSettings(installed agent.Installed, pod corev1.PodS
 		o.schedule = installed.Defrag.Spec.Schedule
 	}
 	for _, f := range forwardedFlags {
-		if err := o.keepFlags(installed.Defrag.Spec.JobTemplate.Spec.Template.Spec, []string{"--" + f.name}); err != nil {
+		if err := o.keepFlag(installed.Defrag.Spec.JobTemplate.Spec.Template.Spec, "--"+f.name); err != nil {
 			return err
 		}
 	}
@@ -91,10 +100,7 @@ func replacedSettings(installed agent.Installed, next agent.Options) (flags []st
 		return nil
 	}
 	pod := agent.DaemonSet(next).Spec.Template.Spec
-	for _, name := range slices.Concat([]string{"--archive", "--node-files-recipient"}, slices.Concat(keptFlags...)) {
-		if name == "--no-encryption" || name == "--keep-all" { // they have no value, and losing them shows in the plan
-			continue
-		}
+	for _, name := range slices.Concat([]string{"--archive", "--node-files-recipient"}, keptFlags, []string{"--recipient"}, backupcmd.KeepNames) {
 		for _, value := range agent.Flags(was.Spec, name) {
 			if !slices.Contains(agent.Flags(pod, name), value) {
 				flags = append(flags, name+" "+cli.WithoutPassword(value))
@@ -104,20 +110,18 @@ func replacedSettings(installed agent.Installed, next agent.Options) (flags []st
 	return flags
 }
 
-// keepFlags sets a group of flags as a pod has them, unless the user has given one of them.
-func (o *installOptions) keepFlags(pod corev1.PodSpec, group []string) error {
-	if slices.ContainsFunc(group, func(name string) bool { return o.flags.Changed(name[2:]) }) {
+// keepFlag sets a flag as a pod has it, unless the user has given it.
+func (o *installOptions) keepFlag(pod corev1.PodSpec, name string) error {
+	if o.flags.Changed(name[2:]) {
 		return nil
 	}
-	for _, name := range group {
-		values := agent.Flags(pod, name)
-		if o.flags.Lookup(name[2:]).Value.Type() == "bool" {
-			values = []string{strconv.FormatBool(slices.ContainsFunc(pod.Containers, func(c corev1.Container) bool { return slices.Contains(c.Args, name) }))}
-		}
-		for _, value := range values {
-			if err := o.flags.Set(name[2:], value); err != nil {
-				return fmt.Errorf("read the settings of the installed agent: %w", err)
-			}
+	values := agent.Flags(pod, name)
+	if o.flags.Lookup(name[2:]).Value.Type() == "bool" {
+		values = []string{strconv.FormatBool(hasSwitch(pod, name))}
+	}
+	for _, value := range values {
+		if err := o.flags.Set(name[2:], value); err != nil {
+			return fmt.Errorf("read the settings of the installed agent: %w", err)
 		}
 	}
 	return nil

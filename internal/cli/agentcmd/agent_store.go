@@ -11,18 +11,21 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/handover"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// storeWay is what the plan says about the agents' way to the store, besides their login.
+// storeWay is what the plan says about the agents' way to the store.
 type storeWay struct {
 	cas   []string // that are copied from this machine, without --store-ca
 	proxy string
+	login string // which of the caller's credentials are copied
 }
 
 func (w storeWay) view(s *render.Screen) {
@@ -95,6 +98,19 @@ func (o *installOptions) completePlace(ctx context.Context, secrets coreclient.S
 	}
 	o.place, err = store.ParseLocation(bucket.String())
 	return errors.Join(err, bucket.Close())
+}
+
+// checkCredentials names the caller's credentials for the plan, and refuses those that the caller has not chosen. Call it
+// while o.place has its profile.
+func (o *installOptions) checkCredentials(env map[string]string) error {
+	profile, _ := handover.Profile(o.place)
+	from := handover.SourceOf(env, profile, o.Getenv)
+	if o.way.login = from.Text; !from.Found || o.copyCredentials {
+		return nil
+	}
+	return cli.Usagef("the only login for the store is %s, which would get into the cluster and its backups", from.Text).Hints(
+		command.Textf("put keys that may use only this bucket into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and run this again: %s", cli.SameAgain),
+		command.Textf("or copy the profile's key: %s", rerun.Add("--copy-credentials")))
 }
 
 // handOver adds the CAs and the proxy to a request whose store was tried.

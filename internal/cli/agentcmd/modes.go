@@ -18,7 +18,7 @@ const (
 
 	daemonFlags = "agent-port archive archive-etcd archive-name store-ca every flush keep-all metrics no-encryption store-node-files node-files-recipient " +
 		"prove-every rate recipient spool-max " + backupcmd.RuleFlags
-	podFlags     = "env-from node-files-folder service-account sign-key-from"
+	podFlags     = "drop-recipient env-from node-files-folder service-account sign-key-from"
 	cronJobFlags = "disk-speed min-fragmentation min-free min-quota-usage schedule settle"
 )
 
