@@ -54,7 +54,7 @@ func (s *Session) Explain(err error, path string) Fault {
 	}
 	system := s.notedSystem()
 	failure := Failure{Err: errors.Join(err, kubernetesCause(err)), path: path, flags: s.HintFlags, archiveFound: s.archiveFound, system: system}
-	hints := s.leadOut(append(hintRules.Hints(failure), snapshotHints(failure)...))
+	hints := s.leadOut(slices.Concat(hintRules.Hints(failure), snapshotHints(failure), lastHints(failure)))
 	f.Hints = explainPlaceholders(hints, s.HintFlags, system)
 	if len(f.Hints) > 0 { // the first way may have been a dead end
 		f.Hints[0] = strings.TrimPrefix(f.Hints[0], "or ")

@@ -88,7 +88,7 @@ func (s *Session) AddEtcd(spec *source.Spec, c *connect.Cluster, live past.Sourc
 	if OwnEtcd(c) {
 		spec.Agent = s.agentIn(c.Kubernetes.Client.CoreV1(), c.Kubernetes.Apps)
 	}
-	spec.OnFallback = func(a source.Archive) { s.take(spec, a) }
+	spec.OnFallback = func(a source.Archive) { s.UseArchive(spec, a) }
 }
 
 // MomentFlag parses the value of a flag that takes a moment, and says how it has read a time that has several readings.

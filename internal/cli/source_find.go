@@ -34,7 +34,7 @@ func (s *Session) FindArchiveByKey(ctx context.Context, spec *source.Spec) error
 func (s *Session) findArchive(ctx context.Context, spec *source.Spec) error {
 	a, err := source.FindArchive(ctx, *spec)
 	if err == nil {
-		s.take(spec, a)
+		s.UseArchive(spec, a)
 	}
 	return err
 }
@@ -55,9 +55,9 @@ func (s *Session) ArchiveInstead(ctx context.Context, spec *source.Spec, failure
 	return nil
 }
 
-// take makes an archive the source. Printed commands find one that was found in the same way, because its location
+// UseArchive makes an archive the source. Printed commands find one that was found in the same way, because its location
 // alone would not give them the store's keys.
-func (s *Session) take(spec *source.Spec, a source.Archive) {
+func (s *Session) UseArchive(spec *source.Spec, a source.Archive) {
 	spec.Archive = a
 	if !a.Found() {
 		return

@@ -207,7 +207,7 @@ var modeLines = map[string]string{
 	"restore --latest":                          "skip-hash-check",
 	"restore s.db --live":                       "all-members",
 	"restore s.db --live --endpoints e":         "relay-image",
-	"recover":                                   "timeline trusted-writer node-files node-name",
+	"recover":                                   "node-files node-name",
 	"recover s.db --on-node":                    "program helper-image timeline",
 	"recover --latest --ssh r@{node}":           "helper-image",
 	"recover --rebuild --ssh a":                 "server",

@@ -29,3 +29,14 @@ func (n *Node) agentStates(ctx context.Context, restored past.Source, replaced s
 	s.Latest = agents.FromLogs("/var/log/pods")
 	return s
 }
+
+// Trail returns what this node's data says about the cluster's archives.
+func (n *Node) Trail(ctx context.Context) (agents.Trail, error) {
+	data, done, err := openPinned(ctx, database(n.DataDir))
+	if err != nil {
+		return agents.Trail{}, err
+	}
+	defer done()
+	_, keys, _ := n.encryption() // what can't be decrypted is reported as unread
+	return agents.ReadTrail(ctx, past.Decrypt(data, keys), n.prefix().of(usualPrefix))
+}

@@ -55,7 +55,7 @@ func (r *run) begin(ctx context.Context) error {
 			r.idle, r.journal.State.CantUndo = plan.ID, true
 		}
 		return nil
-	case r.Survivor && (plan == nil || r.journal.State.finished()):
+	case r.salvages() && (plan == nil || r.journal.State.finished()):
 		return r.rescue(ctx)
 	case r.Snapshot == "" || r.Back:
 		if r.journal.State.finished() && !r.Back {
@@ -68,7 +68,7 @@ func (r *run) begin(ctx context.Context) error {
 	case err != nil:
 		return err
 	case plan == nil, phase == Returned, phase == Done && (r.Unattended || !r.journal.owesResult()), (phase == Done || phase == Joined) && plan.SHA256 != file.SHA256:
-		return r.propose(ctx, file, &Plan{Highest: r.highestSeen(ctx, file)})
+		return r.propose(ctx, file, &Plan{Highest: r.highestSeen(ctx, file), Survivor: r.Survivor})
 	case plan.SHA256 != file.SHA256:
 		return fmt.Errorf("%w, with another snapshot", ErrOther)
 	}
@@ -77,6 +77,9 @@ func (r *run) begin(ctx context.Context) error {
 	}
 	return nil // the recovery continues
 }
+
+// salvages reports whether the node proposes its own data.
+func (r *run) salvages() bool { return r.Survivor && r.Snapshot == "" }
 
 // highestSeen returns a revision that clients have not passed, unless a member's data says so. If this node has lost its data,
 // the others may have too, and an archive may lack an earlier restore.
@@ -130,7 +133,7 @@ func (r *run) rescue(ctx context.Context) (err error) {
 		case err != nil:
 			return err
 		case stopped:
-			return r.salvage(ctx, r.DataDir, &Plan{Survivor: true})
+			return r.salvage(ctx, r.DataDir, &Plan{Survivor: true, Highest: r.Highest})
 		}
 		if err := wait.Sleep(ctx, time.Second/4); err != nil {
 			return err

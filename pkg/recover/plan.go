@@ -15,7 +15,7 @@ type Plan struct {
 	SHA256   string           `json:"sha256"`   // of the snapshot
 	Revision int64            `json:"revision"` // of the snapshot
 	Highest  int64            `json:"highest"`  // the highest revision that clients may have seen, beside those of the members
-	Survivor bool             `json:"survivor"` // the snapshot was taken from the data directory of From
+	Survivor bool             `json:"survivor"` // the snapshot is the data of From, or a newer backup: no node may have newer data
 	Members  []restore.Target `json:"members"`  // of the new cluster: each has a node in this recovery
 	Port     int              `json:"port"`     // the port on which the nodes reach each other
 	Lost     []string         `json:"lost,omitempty"`

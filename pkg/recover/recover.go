@@ -64,7 +64,7 @@ type Options struct {
 	Node     *Node
 	Snapshot string   // the file to restore; empty if another node has it
 	Highest  int64    // the highest known revision of the snapshot's cluster; may be 0
-	Survivor bool     // restore what this node's etcd has in its data directory
+	Survivor bool     // restore Snapshot, or else this node's own data, unless another node has newer data
 	Lost     []string // members whose nodes are switched off, and won't be part of the new cluster
 	Port     int      // where the nodes reach each other
 	// Members are the members of the new cluster. By default they are taken from the data.

@@ -118,6 +118,19 @@ func TestSurvivor(t *testing.T) {
 	p.wantKeys(configMaps+"saved", configMaps+"none")
 }
 
+// A newer archive takes the place of a survivor's data. Another node may still have newer data than both.
+func TestSurvivorWithABackup(t *testing.T) {
+	t.Parallel()
+	p, snapshot := rollBack(t)
+	parts := p.interrupt(nil, Options{Survivor: true, Snapshot: snapshot}, Options{}, Options{})
+	for i, part := range parts {
+		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), "has newer data") {
+			t.Errorf("node%d ends with %v", i, err)
+		}
+	}
+	p.wantNoneStopped(parts)
+}
+
 // TestBlankSurvivor: the empty cluster that a node has started without its data is not restored.
 func TestBlankSurvivor(t *testing.T) {
 	t.Parallel()

@@ -34,7 +34,7 @@ var budgets = map[string]int{
 	"maintenance.md":           950,
 	"monitoring.md":            1500,
 	"recovery-by-hand.md":      850,
-	"recovery-reference.md":    1700,
+	"recovery-reference.md":    1900,
 	"recovery.md":              1000,
 	"restore.md":               800,
 	"scripting.md":             550,

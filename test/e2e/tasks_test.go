@@ -269,7 +269,7 @@ func regainsQuorum(service, data string) func(*testing.T, *operator) {
 			}
 			return nil
 		})
-		got := wantOwnWords(t, o.runIn(sshEnv(t), "recover --yes "+allBySSH))
+		got := wantOwnWords(t, o.runIn(sshEnv(t), "recover --identity archive-key.txt --yes "+allBySSH))
 		got.wantExit(t, 0)
 		wantWords(t, got.stdout, "have the same data", "a pod was created")
 		wantRestored(t, o, "survivor", "before", last)

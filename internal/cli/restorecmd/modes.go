@@ -31,6 +31,14 @@ func readsArchive(l cli.Line) bool {
 	return location != "" || file == "" && !l.Has("from-data-dir") && l.Has("at latest to-revision")
 }
 
+// takesNewest reports whether a line of recover compares the nodes' data with the archives that are known.
+func takesNewest(l cli.Line) bool {
+	if fileOf(l) != "" || l.Has("from-data-dir rebuild") {
+		return false
+	}
+	return !l.Has("on-node") || l.Has("from-this-node")
+}
+
 func findsArchive(l cli.Line) bool {
 	_, location := placeOf(l)
 	return location == "" && readsArchive(l)
@@ -87,6 +95,7 @@ func declareRecover(s *cli.Session, c *cobra.Command) {
 			Name: "with --rebuild", On: cli.With("rebuild"), Uses: "program", Owns: "cri-socket node-address node-files node-name",
 			Enter: func(cli.Line) rerun.Line { return rerun.Add("--rebuild") },
 		},
+		{Name: "to find the newest data", On: takesNewest, Uses: "archive-name identity store-ca timeline trusted-writer"},
 		cli.Finding(func(l cli.Line) bool { return findsArchive(l) && !l.Has("rebuild") }),
 	})...)
 }

@@ -41,6 +41,7 @@ const recoverLong = `Restores a control plane on all its nodes, with one command
 All later writes are lost, in every namespace. To only make data directories, use kubectl etcd restore.
 
 With a moment and no backup, it reads the agent's archive, or the one that the file of --identity names.
+With neither, it takes the newest data: that of a node, or of such an archive.
 
 It reaches the nodes through pods. On k3s, or if Kubernetes is down, add --ssh. It shows what would be lost, and asks.
 The old data is kept, and comes back by itself if Kubernetes doesn't start.
@@ -75,7 +76,8 @@ type recoverOptions struct {
 	fetched *source.Restorable // of an archive, with --on-node; it is closed
 	archive *source.Plan       // with --on-node, also in a dry run; it may be closed
 	telling sync.Mutex
-	allLost bool // no node had data to go back to
+	forgone int64 // the revision of a newer archive that is overruled
+	allLost bool  // no node had data to go back to
 
 	machines []distro.Machine // of the members, if Kubernetes has named them
 }
@@ -151,7 +153,7 @@ func (o *recoverOptions) addRunFlags(c *cobra.Command) {
 	c.Flags().IntVar(&o.Port, "port", recover.DefaultPort, "`PORT` where the control plane nodes reach each other")
 	c.Flags().DurationVar(&o.GiveUpAfter, "give-up-after", 10*time.Minute, "go back to the old data if the control plane doesn't start within this `TIME`")
 	c.Flags().StringSliceVar(&o.overrule, "overrule", nil,
-		"go on although these `CHECKS` fail: certificate, kubelet, encryption-config, port, peer-port, restart, lost, ca, version, flags")
+		"go on although these `CHECKS` fail: certificate, kubelet, encryption-config, port, peer-port, restart, lost, ca, version, flags, archive")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the nodes and the backup, but stop and restore nothing")
 }
 
@@ -160,8 +162,11 @@ func (o *recoverOptions) run(ctx context.Context) error {
 		return err
 	}
 	for _, name := range o.overrule {
-		if o.overruled = append(o.overruled, recover.ObstacleKind(name)); !slices.Contains(recover.Uncertain(), recover.ObstacleKind(name)) {
-			return cli.RunThis(cli.Usagef("--overrule %q is not one of %q", name, recover.Uncertain()), rerun.Set("--overrule", rerun.Choice))
+		switch kind := recover.ObstacleKind(name); {
+		case slices.Contains(recover.Uncertain(), kind):
+			o.overruled = append(o.overruled, kind)
+		case name != archiveCheck:
+			return cli.RunThis(cli.Usagef("--overrule %q is not one of %q", name, append(recover.Uncertain(), archiveCheck)), rerun.Set("--overrule", rerun.Choice))
 		}
 	}
 	o.Overruled = o.overruled
@@ -173,9 +178,6 @@ func (o *recoverOptions) run(ctx context.Context) error {
 	}
 	if err := o.source.findSource(ctx); err != nil {
 		return err
-	}
-	if len(o.source.Identities) > 0 && !o.source.hasSource() && !o.Survivor {
-		o.Noticef("%s", command.Textf("note: without a moment, no archive is read; to restore its newest state: %s", rerun.Add("--latest").Without("--yes")).With(o.HintFlags))
 	}
 	if o.onNode {
 		return o.explainByHand(o.recoverHere(ctx))

@@ -66,6 +66,9 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 	}
 
 	for _, n := range nodes {
+		if err := o.source.moment.CheckClock(n.Ahead); err != nil {
+			return err
+		}
 		if n.Apart && !o.source.hasSource() && !o.Back {
 			o.Warn(warning.Advisory("%s is a cluster of one with older data than another node, so what was written to it is lost. To keep that instead, "+
 				"take a snapshot there, and recover from that file", n.Member))
@@ -73,13 +76,13 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 	}
 	shown := &recoverPlan{Nodes: nodes}
 	var archive *planning.Archive
-	if o.source.spec.NamesArchive() {
-		if shown.archive, err = source.PlanArchive(ctx, o.source.spec, o.source.moment); err != nil {
-			return err
-		}
-		defer shown.archive.Close() //nolint:errcheck // only read
-		archive = &planning.Archive{Plan: shown.archive.ArchivePlan, Highest: shown.archive.Highest}
+	if shown.archive, archive, err = o.archiveFor(ctx, nodes); err != nil {
+		return err
 	}
+	if shown.archive != nil {
+		defer shown.archive.Close() //nolint:errcheck // only read
+	}
+	request.IfNewer = request.IfNewer || request.Archive == "" // the request's ID stays that of what the user has typed
 	plan, err := planning.Prepare(ctx, nodes, request, archive, planning.Callbacks{
 		Send: func(ctx context.Context, to *remote.Node) (*recover.Review, error) {
 			return o.send(ctx, to, shown.archive)
@@ -106,6 +109,9 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 	if plan.Backup != nil {
 		o.compareAgents(ctx, plan.Backup, nodes[0].Look, shown.archive)
 		shown.Agents = o.source.gaps
+	}
+	if o.forgone > plan.Sources[0].Revision {
+		shown.Sources = []recoverSource{{Name: "the archive that is overruled", Revision: o.forgone}}
 	}
 	for _, source := range plan.Sources {
 		shown.Sources = append(shown.Sources, recoverSource{o.sourceName(source), source.Revision, source.Chosen})

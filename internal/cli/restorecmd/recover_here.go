@@ -48,6 +48,11 @@ func (o *recoverOptions) recoverHere(ctx context.Context) (err error) {
 		}
 	}
 	o.Node = here
+	if o.Survivor && !journal.UnderWay() {
+		if err := o.findNewestHere(ctx, journal); err != nil {
+			return err
+		}
+	}
 	o.source.outDir = filepath.Join(o.Node.DataDir, "restored") // only temporary files, on this disk
 	if given := o.Snapshot; !o.dryRun {
 		defer func() { o.tidyUp(given, err) }()

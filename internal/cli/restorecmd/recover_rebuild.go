@@ -147,6 +147,9 @@ func (o *recoverOptions) openMachine(ctx context.Context) (*rebuild.Machine, err
 }
 
 func (o *recoverOptions) startRebuild(ctx context.Context, machine *rebuild.Machine, request rebuild.Request, given []fitting.Candidate) (err error) {
+	if err := o.source.moment.CheckClock(machine.Ahead()); err != nil {
+		return err
+	}
 	o.Noticef("reading the backup, to find the node files that fit it")
 	var backup *rebuild.Backup
 	if o.file != nil {

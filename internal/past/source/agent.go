@@ -47,6 +47,18 @@ var (
 type installed struct {
 	meta metav1.ObjectMeta
 	pod  corev1.PodSpec
+	// stored means that it is from a member's data, and env is then as in [StoredAgent].
+	stored bool
+	env    map[string]string
+}
+
+// candidate returns the archive that the agent writes.
+func (i *installed) candidate(from string) Candidate {
+	return Candidate{From: from, agent: i, Archive: keyfile.Archive{
+		Location: agent.Flag(i.pod, "--archive"),
+		ID:       store.ArchiveID{Name: agent.Flag(i.pod, "--archive-name"), Etcd: agent.Flag(i.pod, "--archive-etcd")},
+		CA:       []byte(agent.OptionsOf(i.meta, i.pod).StoreCA),
+	}}
 }
 
 // agentArchive returns the archive that the agent writes, or why none was found.
@@ -70,11 +82,7 @@ func (s Spec) agentArchive(ctx context.Context) (Candidate, error) {
 	if found == nil {
 		return Candidate{}, fmt.Errorf("%s %w for etcd %q in kube-system", where, errNoAgent, s.Archive.etcdName())
 	}
-	return Candidate{From: "the agent of " + where, agent: found, Archive: keyfile.Archive{
-		Location: agent.Flag(found.pod, "--archive"),
-		ID:       store.ArchiveID{Name: agent.Flag(found.pod, "--archive-name"), Etcd: s.Archive.etcdName()},
-		CA:       []byte(agent.OptionsOf(found.meta, found.pod).StoreCA),
-	}}, nil
+	return found.candidate("the agent of " + where), nil
 }
 
 // find returns the agent of an etcd, or nil. It looks only in kube-system: otherwise anyone who can create a pod could
@@ -97,7 +105,7 @@ func (to *Agent) find(ctx context.Context, etcdName string) (*installed, error) 
 	for _, pod := range pods.Items {
 		// Each kubelet can create mirror pods in kube-system.
 		if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; !mirror && fits(pod.Spec) {
-			return &installed{pod.ObjectMeta, pod.Spec}, nil
+			return &installed{meta: pod.ObjectMeta, pod: pod.Spec}, nil
 		}
 	}
 	sets, err := to.Apps.DaemonSets(metav1.NamespaceSystem).List(ctx, labeled)
@@ -110,7 +118,7 @@ func (to *Agent) find(ctx context.Context, etcdName string) (*installed, error) 
 	for _, set := range sets.Items {
 		if template := set.Spec.Template; fits(template.Spec) {
 			template.Namespace = set.Namespace
-			return &installed{template.ObjectMeta, template.Spec}, nil
+			return &installed{meta: template.ObjectMeta, pod: template.Spec}, nil
 		}
 	}
 	return nil, nil
@@ -168,7 +176,7 @@ func (s Spec) withAgentAccess(ctx context.Context, a Archive, l store.Location, 
 	if l.Scheme() == "s3" && cmp.Or(to.Getenv("AWS_ENDPOINT_URL_S3"), to.Getenv("AWS_ENDPOINT_URL")) != "" {
 		return a // the user's own way to the server, such as a forwarded port
 	}
-	env, err := to.secretEnv(ctx, o.Namespace, o.EnvFrom)
+	env, err := to.secretEnv(ctx, found, o.Namespace, o.EnvFrom)
 	if err != nil {
 		to.Log.Info("can't use the agent's keys for the store", "because", err)
 		if chosen < 0 {
@@ -207,7 +215,13 @@ func (i *installed) system() distro.System {
 }
 
 // secretEnv returns the variables that a pod gets from a Secret.
-func (to *Agent) secretEnv(ctx context.Context, namespace, name string) (map[string]string, error) {
+func (to *Agent) secretEnv(ctx context.Context, of *installed, namespace, name string) (map[string]string, error) {
+	if of.stored && of.env == nil {
+		return nil, errors.New("the member's data lacks that Secret, or its node can't decrypt it")
+	}
+	if of.stored {
+		return of.env, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, to.Timeout)
 	defer cancel()
 	secret, err := to.Client.Secrets(namespace).Get(ctx, name, metav1.GetOptions{ResourceVersion: cached})

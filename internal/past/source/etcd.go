@@ -68,12 +68,18 @@ func (s Spec) compareClocks(ctx context.Context, m Moment) error {
 	return clocksAgree(clock, m)
 }
 
-// clocksAgree refuses a time without a date if this machine and the cluster disagree about the time. Either of them may
-// have dated a backup, and 14:03 may be today for one and yesterday for the other.
+// clocksAgree is [Moment.CheckClock] for the clocks that the cluster's Leases show.
 func clocksAgree(clock *past.Clock, m Moment) error {
-	other, differs := clock.Differs(m.now)
-	if !differs || m.meaning == dated || m.meaning == local {
+	other, _ := clock.Differs(m.now)
+	return m.CheckClock(other.Sub(m.now))
+}
+
+// CheckClock refuses a time without a date if a clock of the cluster is more than a minute ahead of this machine's, or
+// behind it. Either of them may have dated a backup, and 14:03 may be today for one and yesterday for the other.
+func (m Moment) CheckClock(ahead time.Duration) error {
+	dateless := m.hasTime() && m.meaning != dated && m.meaning != local
+	if !dateless || ahead.Abs() <= time.Minute {
 		return nil
 	}
-	return &UnclearTimeError{Text: m.text, Time: m.at, Cluster: other, Here: m.now}
+	return &UnclearTimeError{Text: m.text, Time: m.at, Cluster: m.now.Add(ahead), Here: m.now}
 }

@@ -28,6 +28,7 @@ type Candidate struct {
 	From string // "the agent in context prod", or the path of a key file
 
 	agent *installed // nil for a key file's
+	own   bool       // it is the default location
 }
 
 // NotFoundError means that the user has named no archive, and that none was found. It wraps [ErrNoLocation].
@@ -66,9 +67,18 @@ func FindArchive(ctx context.Context, s Spec) (a Archive, err error) {
 	}
 	s.Archive = a
 	c, err := s.choose(ctx)
+	if err == nil && c.agent == nil {
+		c, err = s.newestLocation(ctx, c)
+	}
 	if err != nil {
 		return a, cmp.Or(ctx.Err(), err)
 	}
+	return s.reach(ctx, c)
+}
+
+// reach returns s.Archive with the location of a candidate, and with what that knows about the way there.
+func (s Spec) reach(ctx context.Context, c Candidate) (Archive, error) {
+	a := s.Archive
 	l, err := store.ParseLocation(c.Location)
 	if err != nil {
 		return a, fmt.Errorf("the archive of %s: %w", c.From, err)
@@ -152,12 +162,11 @@ func (s Spec) agentOrNoted(written Candidate, noted []Candidate) (Candidate, err
 	return Candidate{}, &SeveralFoundError{append([]Candidate{written}, others...)}
 }
 
-// noted returns the archives in the key files that fit a's names: the newest for each cluster.
+// noted returns the archives in the key files that fit a's names: the last one for each cluster.
 func (a Archive) noted() (list []Candidate) {
-	for _, c := range a.keyFiles.archives {
+	for _, c := range narrow(a.distinct(), func(c Candidate) bool { return c.ID.Name == a.Name && a.Name != "" }) {
 		list = append(slices.DeleteFunc(list, func(old Candidate) bool { return c.Replaces(old.Archive) }), c)
 	}
-	list = narrow(list, func(c Candidate) bool { return c.ID.Name == a.Name && a.Name != "" })
 	return narrow(list, func(c Candidate) bool { return c.ID.Etcd == a.etcdName() })
 }
 

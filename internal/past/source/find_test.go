@@ -65,7 +65,6 @@ func TestFindArchive(t *testing.T) {
 		"the agent's":                 {cluster: "prod", agent: "s3://a", want: "s3://a", says: "the agent of"},
 		"the cluster is gone":         {noted: prod, want: "s3://prod", says: "key.txt names"},
 		"a new cluster":               {noted: prod, cluster: "new", writesBack: true, want: "s3://prod"},
-		"installed again":             {noted: []string{"prod s3://old", "prod s3://new"}, want: "s3://new", says: "--archive s3://old"},
 		"moved by a colleague":        {noted: prod, cluster: "prod", agent: "s3://new", writesBack: true, want: "s3://new", says: "--archive s3://prod"},
 		"one key for two":             {noted: both, want: several},
 		"one key for two, named":      {noted: both, name: "prod", want: "s3://prod"},

@@ -113,7 +113,7 @@ func QuestionOnNode(journal *recover.Journal, o recover.Options) Question {
 		return NoQuestion
 	case o.Back && finished:
 		return AskUndo
-	case o.Survivor:
+	case o.Survivor && o.Snapshot == "":
 		return AskOwnData
 	case o.Snapshot != "":
 		return AskSnapshot

@@ -60,6 +60,9 @@ type Machine struct {
 	notice  func(string)
 }
 
+// Ahead returns how far the machine's clock is ahead of this one's.
+func (m *Machine) Ahead() time.Duration { return m.ahead }
+
 // Open copies this program to a machine, and looks at it. notice gets the progress of all later calls too.
 func Open(ctx context.Context, target node.Target, program *nodeprogram.Program, notice func(string)) (*Machine, error) {
 	m := &Machine{target: target, program: program, notice: notice}

@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
@@ -59,6 +60,9 @@ type Node struct {
 	Apart bool `json:"apart,omitempty"`
 	// Examines is false if the node's program is too old for [Obstacles] and [Loss].
 	Examines bool `json:"examines,omitempty"`
+	// Now is the node's time when it answered, and Ahead how far that was ahead of this machine's.
+	Now   time.Time     `json:"now,omitzero"`
+	Ahead time.Duration `json:"-"`
 
 	shell node.Shell
 	job   *Job // the job to start
@@ -90,12 +94,21 @@ func OpenWith(ctx context.Context, targets []Target, own *nodeprogram.Program, n
 		if host := targets[i].Host; host != "" && host != n.Host {
 			return fmt.Errorf("this is a node of another cluster: its etcd has the address %s, not %s", n.Host, host)
 		}
+		if !n.Now.IsZero() {
+			n.Ahead = time.Until(n.Now)
+		}
 		nodes[i] = n
 		return nil
 	})
 	nodes = slices.DeleteFunc(nodes, func(n *Node) bool { return n == nil })
 	order(nodes)
 	return nodes, failed
+}
+
+// TrailOf is [recover.Node.Trail] on another machine.
+func TrailOf(ctx context.Context, n *Node) (trail agents.Trail, err error) {
+	err = n.ask(ctx, request{Op: opTrail}, &trail)
+	return trail, err
 }
 
 // ask sends a short request.

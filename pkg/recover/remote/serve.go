@@ -56,6 +56,7 @@ const (
 	opExamine = "examine"
 	opAsk     = "ask"
 	opLoss    = "loss"
+	opTrail   = "trail"
 	opStart   = "start"
 	opWork    = "work"
 	opFollow  = "follow"
@@ -130,7 +131,7 @@ func serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 			n.Request = job.Request
 		}
 		n.Look, err = here.Look(ctx, journal)
-		answer = n
+		n.Now, answer = time.Now(), n
 	case r.Op == opReceive && r.Backup != nil:
 		if answer, err = receive(ctx, here, *r.Backup, in); err != nil {
 			err = errors.Join(err, discard(here))
@@ -141,6 +142,8 @@ func serve(ctx context.Context, text string, in io.Reader, out io.Writer, do Wor
 		answer, err = examine(ctx, here, r.Job, in)
 	case r.Op == opLoss && r.Job != nil:
 		answer, err = here.Loss(ctx, r.Job.data(here, journal))
+	case r.Op == opTrail:
+		answer, err = here.Trail(ctx)
 	case r.Op == opAsk:
 		answer = members.Ask(ctx, here.Runner(), r.Peers...)
 	case r.Op == opDiscard:
