@@ -200,6 +200,13 @@ func (f *ArchiveFlags) Archived(ctx context.Context, s *Session, c *connect.Clus
 		etcdName = "" // with --endpoints the name is an address
 	}
 	a, err := quiet.OpenListing(ctx, *f, etcdName)
+	if folder, ok := errors.AsType[*source.SnapshotsError](err); ok {
+		files, pace := facts.FilesOf(folder.Files, etcdName)
+		if len(files) > 0 {
+			return health.Known(health.Archive{Location: folder.Folder, LastBase: pace.Newest, LastCapture: pace.Newest, Every: pace.Every, Files: true})
+		}
+		err = fmt.Errorf("%s has no snapshot of this etcd: %w", folder.Folder, store.ErrNotFound)
+	}
 	if errors.Is(err, store.ErrNotFound) && (etcdName == "" || etcdName == "main") { // many don't back up their other etcds
 		return health.Known(health.Archive{Location: WithoutPassword(f.Location)})
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/placement"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -24,18 +25,10 @@ import (
 func Agents(backups []agent.Backup, describe func(agent.Backup) (text string, fix command.Text)) (found []health.Agent) {
 	for _, b := range backups {
 		one := health.Agent{Name: strings.Trim(b.Namespace+"/"+b.Name, "/")}
-		switch b.State {
-		case agent.None:
+		if b.State == agent.None {
 			continue
-		case agent.Good:
-			one.Level = health.OK
-		case agent.Unknown:
-			one.Level = health.Unmeasured
-		case agent.Damaged:
-			one.Level = health.Critical
-		default:
-			one.Level = health.Warning
 		}
+		one.Level = agentLevel(b)
 		switch files := b.NodeFiles; {
 		case one.Level != health.OK || files == nil:
 		case files.Setting == filebackup.Undecided:
@@ -50,6 +43,30 @@ func Agents(backups []agent.Backup, describe func(agent.Backup) (text string, fi
 		found = append(found, one)
 	}
 	return found
+}
+
+func agentLevel(b agent.Backup) health.Level {
+	switch {
+	case b.State == agent.Good:
+		return health.OK
+	case b.State == agent.Damaged, isFarBehind(b):
+		return health.Critical
+	case b.State == agent.Unknown && !InDoubt(b):
+		return health.Unmeasured
+	}
+	return health.Warning
+}
+
+// InDoubt reports whether a backup is installed, and fails or has an agent that doesn't answer.
+func InDoubt(b agent.Backup) bool {
+	silent := func(a agent.Agent) bool { return a.Silent != "" && !a.Single }
+	return b.State.Fails() || b.State == agent.Unknown && slices.ContainsFunc(b.Agents, silent)
+}
+
+// isFarBehind reports whether a writer's backup is critically late. A standby may not know how far the last writer got.
+func isFarBehind(b agent.Backup) bool {
+	writer, writes := b.Writer()
+	return writes && b.Stored != nil && timely.Default().JudgeAge(b.Stored.Age, max(writer.Report.Flush, time.Second)).Critical
 }
 
 // AgentsEtcd describes a cluster for the search for its agents.

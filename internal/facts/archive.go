@@ -6,68 +6,107 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// Archive returns the newest times of an archive's timelines. It ignores timelines that another one continues, because
-// they have ended.
+// Archive returns the newest times of an archive, and its interval.
 func Archive(ctx context.Context, a *store.Archive) (health.Archive, error) {
 	timelines, err := a.Timelines(ctx)
 	if err != nil && !store.OnlyDamaged(err) { // a planted file must not hide that the backup has stopped
 		return health.Archive{}, err
 	}
-	all := make([]timelineTimes, len(timelines))
+	all := make([]*store.Contents, len(timelines))
 	for i, t := range timelines {
-		if all[i], err = readTimes(ctx, a, t); err != nil {
+		if all[i], err = a.Contents(ctx, t); err != nil {
 			return health.Archive{}, err
 		}
 	}
-	found := newestOf(all)
-	found.Location = a.Location()
-	return found, nil
-}
-
-// timelineTimes are the newest times of one timeline.
-type timelineTimes struct {
-	id, parent            store.TimelineID
-	hasBase               bool
-	capture, base, verify time.Time
-}
-
-func readTimes(ctx context.Context, a *store.Archive, t store.Timeline) (timelineTimes, error) {
-	times := timelineTimes{id: t.ID, parent: t.Parent}
-	c, err := a.Contents(ctx, t)
-	if err == nil && a.Origin().Proven {
-		c, err = a.Signed(ctx, c)
+	live, pace, err := Pace(ctx, a, all)
+	if err != nil || live == nil {
+		return health.Archive{Location: a.Location()}, err
 	}
-	if err != nil {
-		return times, err
-	}
-	_, times.capture = c.Latest()
-	if n := len(c.Bases); n > 0 {
-		times.hasBase, times.base = true, c.Bases[n-1].Time
-	}
-	verified, err := a.LastVerified(ctx, t.ID)
+	found := health.Archive{Location: a.Location(), LastBase: live.Bases[len(live.Bases)-1].Time, LastCapture: pace.Newest, Every: pace.Every}
+	verified, err := a.LastVerified(ctx, live.Timeline.ID)
 	if errors.Is(err, store.ErrDamaged) {
-		return times, nil
+		return found, nil
 	}
 	if verified != nil && verified.Faults == 0 {
-		times.verify = verified.At
+		found.LastVerify = verified.At
 	}
-	return times, err
+	if verified != nil {
+		found.Faults = verified.Faults
+	}
+	return found, err
 }
 
-func newestOf(timelines []timelineTimes) (found health.Archive) {
-	for _, t := range timelines {
-		if slices.ContainsFunc(timelines, func(next timelineTimes) bool { return next.parent == t.id && next.hasBase }) {
-			continue
+// Pace returns the timeline that the archive's backup goes on in, when that was last written, and how often that is due.
+// all are the archive's timelines, in its order. If it has trusted writers, only their backups count. Without a base,
+// there is no timeline.
+func Pace(ctx context.Context, a *store.Archive, all []*store.Contents) (live *store.Contents, pace timely.Backup, err error) {
+	if a.Origin().Proven {
+		all = slices.Clone(all)
+		for i, c := range all {
+			if all[i], err = a.Signed(ctx, c); err != nil {
+				return nil, pace, err
+			}
 		}
-		found.LastCapture = latest(found.LastCapture, t.capture)
-		found.LastBase = latest(found.LastBase, t.base)
-		found.LastVerify = latest(found.LastVerify, t.verify)
 	}
-	return found
+	live, pace = paceOf(all)
+	return live, pace, nil
+}
+
+// paceOf passes over timelines that another one continues, because they have ended. A restored copy doesn't make up for
+// its original.
+func paceOf(all []*store.Contents) (live *store.Contents, pace timely.Backup) {
+	copies := store.Copies(all)
+	own := slices.DeleteFunc(slices.Clone(all), func(c *store.Contents) bool { return copies[c.Timeline.ID] })
+	var bases []time.Time
+	continued := map[store.TimelineID]bool{}
+	for _, c := range slices.Backward(own) { // children first
+		for _, b := range c.Bases {
+			bases = append(bases, b.Time)
+		}
+		if len(c.Bases) > 0 || continued[c.Timeline.ID] {
+			continued[c.Timeline.Parent] = true
+		}
+		if _, at := c.Latest(); !continued[c.Timeline.ID] && at.After(pace.Newest) {
+			live, pace.Newest = c, at
+		}
+	}
+	if live == nil {
+		return nil, pace
+	}
+	pace.Every = timely.OfJob(slices.DeleteFunc(bases, func(at time.Time) bool { return store.Ahead(at, pace.Newest) }))
+	pace.Newest = idleUntil(live, pace)
+	if writes := writesOf(live, pace.Newest); slices.ContainsFunc(writes, func(at time.Time) bool { return !store.Ahead(pace.Newest, at) }) {
+		pace.Every = timely.OfWriter(writes) // the newest state is no job's
+	}
+	return live, pace
+}
+
+// idleUntil returns up to when an idle etcd is backed up, by the notes that have no signature. Anyone may have added
+// those, so they count only until the next signed base is overdue.
+func idleUntil(c *store.Contents, signed timely.Backup) time.Time {
+	last, until := c.Latest()
+	for _, note := range c.Unsigned {
+		if note.Revision == last && timely.Default().Judge(signed, note.Time).State == timely.OnTime {
+			until = latest(until, note.Time)
+		}
+	}
+	return until
+}
+
+// writesOf returns the times of what only a continuous writer stores. It leaves out those after until.
+func writesOf(c *store.Contents, until time.Time) (times []time.Time) {
+	for _, s := range c.Segments {
+		times = append(times, s.Time)
+	}
+	for _, note := range slices.Concat(c.Idle, c.Unsigned) {
+		times = append(times, note.Time)
+	}
+	return slices.DeleteFunc(times, func(at time.Time) bool { return store.Ahead(at, until) })
 }
 
 func latest(a, b time.Time) time.Time {

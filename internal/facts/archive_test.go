@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -70,24 +69,5 @@ func TestSignedArchive(t *testing.T) {
 	}
 	if found, err := Archive(t.Context(), anybody); err != nil || !found.LastCapture.Equal(now) || found.Location != anybody.Location() {
 		t.Errorf("beside a damaged timeline: %+v, %v, want %s", found, err, now)
-	}
-}
-
-func TestNewestOf(t *testing.T) {
-	earlier := noon.Add(-time.Hour)
-	first := timelineTimes{id: "a", hasBase: true, capture: noon, base: noon, verify: noon}
-	old := health.Archive{LastCapture: noon, LastBase: noon, LastVerify: noon}
-	for _, test := range []struct {
-		name   string
-		second timelineTimes
-		want   health.Archive
-	}{
-		{"another history", timelineTimes{id: "b", hasBase: true, capture: earlier, base: earlier}, old},
-		{"its continuation", timelineTimes{id: "b", parent: "a", hasBase: true, capture: earlier, base: earlier}, health.Archive{LastCapture: earlier, LastBase: earlier}},
-		{"a continuation without a base", timelineTimes{id: "b", parent: "a"}, old},
-	} {
-		if got := newestOf([]timelineTimes{first, test.second}); got != test.want {
-			t.Errorf("%s: %+v, want %+v", test.name, got, test.want)
-		}
 	}
 }

@@ -11,13 +11,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 )
 
 // jobs returns the CronJobs that back up etcd in the cluster, recognized by name,
 // image or command.
-func (k *Kubernetes) jobs(ctx context.Context) health.Fact[[]health.BackupJob] {
-	crons, err := k.client().BatchV1().CronJobs("").List(ctx, metav1.ListOptions{})
+func (k *Kubernetes) jobs(ctx context.Context, namespace string) health.Fact[[]health.BackupJob] {
+	crons, err := k.client().BatchV1().CronJobs(namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return health.Unknown[[]health.BackupJob](WhyNot("CronJobs", err))
 	}
@@ -28,6 +29,16 @@ func (k *Kubernetes) jobs(ctx context.Context) health.Fact[[]health.BackupJob] {
 		}
 	}
 	return health.Known(found)
+}
+
+// SystemJobs returns the CronJobs in kube-system that back up etcd. Any tenant can create one elsewhere.
+func SystemJobs(ctx context.Context, c *connect.Cluster, timeout time.Duration) health.Fact[[]health.BackupJob] {
+	if c.Kubernetes == nil {
+		return health.Unknown[[]health.BackupJob]("etcd was reached without Kubernetes")
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return (&Kubernetes{Cluster: c}).jobs(ctx, metav1.NamespaceSystem)
 }
 
 // isOff reports whether a job is suspended. A suspended job takes no backups and

@@ -24,7 +24,7 @@ func TestBackupJobs(t *testing.T) {
 		return job
 	}
 	client := fake.NewClientset(cron("etcd-daily", false), cron("etcd-of-old", true))
-	jobs := (&Kubernetes{Cluster: &connect.Cluster{Kubernetes: &connect.Kubernetes{Client: client}}}).jobs(t.Context())
+	jobs := (&Kubernetes{Cluster: &connect.Cluster{Kubernetes: &connect.Kubernetes{Client: client}}}).jobs(t.Context(), "")
 	got := map[string]bool{} // has succeeded
 	for _, job := range jobs.Value {
 		got[job.Name] = !job.LastSuccess.IsZero()

@@ -45,7 +45,7 @@ func (k *Kubernetes) Collect(whole context.Context) *health.Kubernetes {
 	}
 	var asked sync.WaitGroup
 	asked.Go(func() { found.Metrics = k.metrics(ctx) })
-	asked.Go(func() { found.Jobs = k.jobs(ctx) })
+	asked.Go(func() { found.Jobs = k.jobs(ctx, metav1.NamespaceAll) })
 	asked.Go(func() { found.Agents = k.Agents(ctx) })
 	asked.Go(func() { found.Nodes = k.nodes(ctx) })
 	asked.Go(func() { k.readKeys(whole, found) }) // without the timeout

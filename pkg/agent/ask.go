@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -95,12 +96,17 @@ func withoutTunnel(err error) string {
 	return cause
 }
 
-// AskHere asks the agent on this machine, without Kubernetes. It returns false if none answers on that port.
+// AskHere asks the agent on this machine, without Kubernetes. It returns false if that port is closed, or another
+// program answers. A port that gives no answer in time has an agent that hangs.
 func AskHere(ctx context.Context, port int) (Agent, bool) {
 	dial := func(ctx context.Context, _, _ string, port int) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", fmt.Sprint(loopback, ":", port))
 	}
 	r, err := call[Report](ctx, dial, Agent{port: port}, http.MethodGet, ReportPath)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		host, _ := os.Hostname()
+		return Agent{Node: cmp.Or(host, "this node"), Silent: "it gave no answer in time", port: port}, true
+	}
 	return Agent{Pod: r.Pod, Node: r.Node, Report: &r, port: port}, err == nil && r.Name != ""
 }
 

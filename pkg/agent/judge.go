@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
 )
 
 // State says in a word whether a cluster is backed up.
@@ -28,8 +29,8 @@ const (
 func (s State) Fails() bool { return s == Late || s == Stopped || s == Damaged }
 
 const (
-	// grace is how much longer than Flush a change may wait, as it does while etcd elects a leader.
-	grace = 20 * time.Second
+	// upload is how long a full backup may take, during which the last one still ages.
+	upload = 10 * time.Minute
 	// takeover is how long two agents may write while one takes over from the other.
 	takeover = 30 * time.Second
 	// FailureShown is how long a gap is reported, and a failed proof after the next one has passed.
@@ -99,7 +100,7 @@ func (b *Backup) judge() {
 		b.State, b.Reasons = Unknown, []string{"the agent on " + r.Node + " is taking over"}
 	case r.Stored == nil:
 		b.State, b.Reasons = Late, []string{cmp.Or(r.Problem, "the first full backup is being taken")}
-	case r.Stored.Age > r.Flush+grace:
+	case timely.Behind(r.Stored.Age, r.Flush):
 		b.State, b.Reasons = Late, []string{cmp.Or(r.Problem, "the agent on "+r.Node+" is catching up")}
 	default:
 		b.State, b.Reasons = Good, slices.Concat(doubts(r), spareProblems(b.Agents), fileProblems(b.Agents))
@@ -163,7 +164,7 @@ func (a Agent) Problem() string {
 
 // doubts returns what is wrong with a writer that keeps up with the changes.
 func doubts(r *Report) (reasons []string) {
-	if r.Base != nil && r.Base.Age > 2*r.Every+10*time.Minute {
+	if r.Base != nil && timely.Default().JudgeAge(r.Base.Age-upload, r.Every).State == timely.Late {
 		reasons = append(reasons, strings.TrimSuffix(fmt.Sprintf("the last full backup is %s old: %s", r.Base.Age.Round(time.Minute), r.Problem), ": "))
 	}
 	if r.GapAge != nil && *r.GapAge < FailureShown {

@@ -42,7 +42,8 @@ func TestCommandsKnowTheAgent(t *testing.T) {
 		status, health, defrag string
 	}{
 		{5 * time.Second, "backup: up to 5s ago in s3://bucket/etcd", "ok", ""},
-		{3 * time.Hour, "backup: late", "warning", "no recent backup is known: the agent's backup is late"},
+		{time.Minute, "backup: late", "warning", "no recent backup is known: the agent's backup is late"},
+		{3 * time.Hour, "backup: late", "critical", "no recent backup is known: the agent's backup is late"},
 	} {
 		report.Store(&agent.Report{Pod: "agent-0", Node: "node0", Archive: "s3://bucket/etcd", Name: "prod/main", Writes: true, Ready: true, Stored: &agent.Stored{Revision: 1, Age: test.age}})
 		if _, out, errOut := upkeep(t.Context(), "status", reach); !strings.Contains(out, test.status) ||

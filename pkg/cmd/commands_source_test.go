@@ -159,6 +159,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 		`strings.Join(add.PeerURLs, ",")`: {"https://10.0.0.9:2380"}, `strings.Join(view.Member.PeerURLs, ",")`: {"https://10.0.0.9:2380"},
 	}
 	values["rerun.Number.String()"], values["err.Newest"] = []string{"7"}, values["path"]
+	values["folder.Newest"] = values["path"]
 	// Several words at once.
 	values["deleted"] = slices.Concat([]string{"tail"}, flags.Archive, []string{"--deletes", "-n", "tenant"})
 	values["changed"] = slices.Concat([]string{"tail"}, flags.Archive, []string{"--since", "1", "--until", "2"})

@@ -75,7 +75,8 @@ func TestOwnSnapshotsAreSources(t *testing.T) {
 		line, says string
 		code       int
 	}{
-		{"backups", "k3s has 3 snapshots of its own; it takes one every 12h", 0},
+		{"backups", "k3s has 3 snapshots of its own; it takes one every 12h", 3},
+		{"backups --late-after never", "k3s has 3 snapshots of its own", 0},
 		{"top up-node0-1767096000.zip", "/bootstrap", 0},
 		{"verify local-up-node0-1767096000.zip-0a1b2c", "keep a server's token", 0},
 		{"restore up-node0-1767096000.zip --dry-run", "plan: restore up-node0-1767096000.zip", 0},

@@ -68,7 +68,9 @@ func TestFolderOfSnapshotsLeadsToTheNewest(t *testing.T) {
 		t.Fatal(files, err)
 	}
 	lines := site.snapshotReaders(t, dir)
-	lines["backups"] = []string{"--archive", dir}
+	if code, list, _ := runIn(t, nil, "backups", dir); code != 0 || !strings.Contains(list, "verify "+filepath.Join(dir, files[2].Name())) {
+		t.Errorf("backups: code %d\n%s", code, list)
+	}
 	delete(lines, "recover") // it takes a folder only with --on-node
 	for name, args := range lines {
 		if code, _, stderr := runIn(t, nil, append([]string{name}, args...)...); code != cli.ExitError || !strings.Contains(stderr, files[2].Name()) {

@@ -48,8 +48,8 @@ func backupSituations() []sweep.Situation {
 	const noRole = `kube-system" forbidden` // etcd's IDs are still compared, and a backup that adds is better than none
 	return []sweep.Situation{
 		{Name: "archive", Given: givens{sweep.ArchivedAccident, sweep.Compacted, sweep.StoppedAgent}, Scenarios: scenarios{
-			{Line: "backups {kube}", Shows: "up to revision 17"},
-			{Line: "verify --deep --archive {store}", Shows: "is complete.*1 to 17.*etcd only"},
+			{Line: "backups --late-after 24h {kube}", Shows: "up to revision 17"},
+			{Line: "verify --deep --late-after 24h --archive {store}", Shows: "is complete.*1 to 17.*etcd only"},
 			{Line: "tail --archive {store} --deletes", Shows: "lost"},
 			{Line: "top --archive {store}", Shows: "configmaps"},
 			{Line: "export --archive {store} --latest -f {dir}/new.db", Shows: "revision 17"},

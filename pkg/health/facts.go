@@ -42,7 +42,9 @@ type Facts struct {
 	// WithoutKubernetes is the reason why Kubernetes is nil.
 	WithoutKubernetes string
 	Archive           Fact[Archive]
-	Deep              bool // expensive measurements were done, too
+	// NodeAgents are the agents that were asked on their nodes, and not through Kubernetes.
+	NodeAgents []Agent
+	Deep       bool // expensive measurements were done, too
 	// HandMade is what kubeadm upgrade would drop from each pod of the control plane.
 	HandMade Fact[[]handmade.Edits]
 	// Snapshots are those that the distribution takes by itself.
@@ -167,6 +169,9 @@ type Agent struct {
 type Archive struct {
 	Location    string
 	LastBase    time.Time
-	LastCapture time.Time // the latest time that can be restored
-	LastVerify  time.Time // zero if it has never been verified
+	LastCapture time.Time     // the latest time that can be restored
+	LastVerify  time.Time     // zero if it has never been verified
+	Every       time.Duration // how often it is written; 0 if unknown
+	Faults      int           // that the last verification has found
+	Files       bool          // it is a folder of snapshot files
 }

@@ -3,6 +3,8 @@ package health
 import (
 	"fmt"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
 )
 
 // judgeSnapshots judges the snapshots that k3s or RKE2 takes by itself, and reports whether there are any, or may be. If
@@ -22,24 +24,21 @@ func (f *Facts) judgeSnapshots(other bool, limits Limits, o *outcome) (counted b
 		return false
 	}
 	newest := set.Snapshots[0]
-	age, due := f.At.Sub(newest.Time), "none is scheduled"
+	v, due := limits.timely().Judge(timely.Backup{Newest: newest.Time, Every: set.Every}, f.At), "none is scheduled"
 	if set.Every > 0 {
 		due = "one is due every " + inWords(set.Every)
 	}
-	text := fmt.Sprintf("%s took its newest snapshot %s ago, and %s; it is %s, not encrypted", set.Maker(), inWords(max(age, 0)), due, set.Where())
+	text := fmt.Sprintf("%s took its newest snapshot %s ago, and %s; it is %s, not encrypted", set.Maker(), inWords(max(v.Age, 0)), due, set.Where())
 	switch {
 	case other:
 		o.shows("%s", text)
 		return true
-	case age < -clockTolerance:
+	case v.State == timely.WrongClock:
 		o.warn("%s took a snapshot at %s, which is in the future: a clock is wrong, and how old it is can't be known", set.Maker(), newest.Time.UTC().Format(time.RFC3339))
 		o.fix("set the clocks of this machine and of the servers: timedatectl set-ntp true")
 		return true
-	case set.Every > 0:
-		o.graded(age.Seconds()/set.Every.Seconds(), limits.at("backup-late"), limits.at("backup-late-critical"), "%s", text)
-	default:
-		o.graded(age.Seconds(), limits.at("backup-age"), limits.at("backup-age-critical"), "%s", text)
 	}
+	o.say(levelOf(v), "%s", text)
 	switch {
 	case o.level.AtLeast(Warning):
 		o.fixSummary("take a snapshot now, on a server, and read its error if that fails: %s etcd-snapshot save; back up every change from now on: %s", string(set.Distro), installAgent)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -55,10 +56,11 @@ func wiringChecks() []Check {
 		},
 		{
 			ID: "H57", Title: "backups", Category: Wiring, judge: judgeBackups,
-			Limits:   []string{"backup-age", "backup-age-critical", "backup-late", "backup-late-critical"},
-			Measures: "the newest change in the archive, else what the store has confirmed to the agents, whether they store the nodes' keys and manifests, the last success of backup CronJobs, and the snapshots of k3s and RKE2 against their schedule",
-			Source:   kubeClusters + " (back up periodically); Gardener (2 and 3 times the interval); the ages are ours",
-			Remedy:   command.Textf("take a backup now: %s; back up every change from now on: %s", backupNow, installAgent),
+			Limits: []string{"backup-age", "backup-age-critical", "backup-late", "backup-late-critical"},
+			Measures: "the newest change in the archive or folder of snapshots against its own interval, what the store has confirmed to the agents, " +
+				"whether they store the nodes' keys and manifests, the last success of backup CronJobs, and the snapshots of k3s and RKE2 against their schedule",
+			Source: kubeClusters + " (back up periodically); Gardener (2 and 3 times the interval); the ages are ours",
+			Remedy: command.Textf("take a backup now: %s; back up every change from now on: %s", backupNow, installAgent),
 		},
 		{
 			ID: "H58", Title: "members' pods", Category: Wiring, judge: judgePods, Limits: []string{"restart-window"},
@@ -82,6 +84,7 @@ func wiringChecks() []Check {
 }
 
 func wiringLimits() []Limit {
+	usual := timely.Default()
 	const hour = 3600
 	return []Limit{
 		{"events-share", 0.5, Share, "H51", Info, "ours"},
@@ -89,10 +92,10 @@ func wiringLimits() []Limit {
 		{"object-size", 512 << 10, Bytes, "H55", Warning, "ours: a third of etcd's limit of a request"},
 		{"object-size-critical", 1 << 20, Bytes, "H55", Critical, "ours: two thirds of etcd's limit of a request"},
 		{"revision-rate", 1000, Count, "H56", Info, "ours"},
-		{"backup-age", 25 * hour, Duration, "H57", Warning, "ours: a daily backup, an hour late"},
-		{"backup-age-critical", 72 * hour, Duration, "H57", Critical, "ours: three daily backups missed"},
-		{"backup-late", 2, Count, "H57", Warning, "Gardener, of the interval"},
-		{"backup-late-critical", 3, Count, "H57", Critical, "Gardener, of the interval"},
+		{"backup-age", usual.Age.Seconds(), Duration, "H57", Warning, "ours: a daily backup, an hour late; if you set an age, an archive's interval is not used"},
+		{"backup-age-critical", usual.CriticalAge.Seconds(), Duration, "H57", Critical, "ours: three daily backups missed"},
+		{"backup-late", usual.Intervals, Count, "H57", Warning, "Gardener, of the interval"},
+		{"backup-late-critical", usual.CriticalIntervals, Count, "H57", Critical, "Gardener, of the interval"},
 		{"restart-window", 24 * hour, Duration, "H58", Warning, "ours"},
 	}
 }

@@ -426,6 +426,9 @@ func backupsCases() []checkCase {
 	captured := func(ago time.Duration) func(*Facts) {
 		return func(f *Facts) { f.Archive.Value.LastCapture = noon.Add(-ago) }
 	}
+	paced := func(ago, every time.Duration) func(*Facts) {
+		return func(f *Facts) { f.Archive.Value.LastCapture, f.Archive.Value.Every = noon.Add(-ago), every }
+	}
 	jobs := func(jobs ...BackupJob) func(*Facts) {
 		return func(f *Facts) {
 			f.Archive = Unknown[Archive]("none was given")
@@ -465,6 +468,14 @@ func backupsCases() []checkCase {
 		{id: "H57", name: "followed", change: resize(3), level: OK, says: "in archive /backup is from 5s ago"},
 		{id: "H57", name: "a day late", change: captured(26 * time.Hour), level: Warning, says: "26h0m ago", fix: "start it again: kubectl etcd backup --follow"},
 		{id: "H57", name: "three days late", change: captured(80 * time.Hour), level: Critical, says: "80h0m ago"},
+		{id: "H57", name: "a writer that has stopped", change: paced(32*time.Minute, time.Minute), level: Critical, says: "one is due every 1m"},
+		{id: "H57", name: "a weekly job", change: paced(96*time.Hour, 168*time.Hour), level: OK},
+		{id: "H57", name: "within our own limit", change: paced(32*time.Minute, time.Minute), limits: []string{"backup-age=1h"}, level: OK},
+		{id: "H57", name: "read back with faults", change: func(f *Facts) { f.Archive.Value.Faults = 2 }, level: Critical, says: "2 faults", fix: "verify"},
+		{id: "H57", name: "an archive that can't be read", change: func(f *Facts) { f.Archive.Reason = "503" }, level: Critical, says: "503"},
+		{id: "H57", name: "an agent on its node beside an archive", level: Warning, says: "no answer", change: func(f *Facts) {
+			f.NodeAgents = []Agent{{Level: Warning, Text: "no answer"}}
+		}},
 		{id: "H57", name: "a writer's clock a little ahead", change: captured(-time.Minute), level: OK, says: "in archive /backup is"},
 		{id: "H57", name: "a year in the future", change: captured(-365 * 24 * time.Hour), level: Warning, says: "is in the future", fix: "set the clocks"},
 		{id: "H57", name: "late by our own limit", change: captured(5 * time.Minute), limits: []string{"backup-age=1m"}, level: Warning},
@@ -475,7 +486,7 @@ func backupsCases() []checkCase {
 			captured(26 * time.Hour)(f)
 			f.Archive.Value.LastVerify = time.Time{}
 		}},
-		{id: "H57", name: "an archive of nothing", level: Warning, says: "contains nothing", fix: "agent install", change: func(f *Facts) {
+		{id: "H57", name: "an archive of nothing", level: Critical, says: "contains nothing", fix: "agent install", change: func(f *Facts) {
 			f.Archive = Known(Archive{Location: "/backup"})
 		}},
 		{id: "H57", name: "job", change: jobs(backupJob(time.Hour, 6*time.Hour)), level: OK, says: "CronJob kube-system/etcd-backup last succeeded 1h0m ago, and is due every 6h0m"},

@@ -7,27 +7,52 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// judgeBackups judges the given archive. Without one, it judges the backup jobs in the cluster.
+// judgeBackups judges the given archive, and the agents. Without an archive, it judges the backup jobs in the cluster too.
 func judgeBackups(f *Facts, limits Limits, o *outcome) {
 	archive := f.Archive.Value
 	switch {
 	case !f.Archive.Known() && archive.Location != "":
-		o.warn("archive %s can't be read, so it is not known whether it has a backup: %s", command.Quote(archive.Location), f.Archive.Reason)
+		o.critical("archive %s can't be read, so it is not known whether it has a backup: %s", command.Quote(archive.Location), f.Archive.Reason)
 		o.fix("see what is in the way: %s", command.New(command.Archive, "backups"))
-		f.judgeJobs(limits, o)
 	case !f.Archive.Known():
 		o.unknown("archive", f.Archive.Reason)
-		f.judgeJobs(limits, o)
-	case archive.LastCapture.IsZero():
-		o.warn("archive %s contains nothing of this etcd that can be restored", command.Quote(archive.Location))
-		f.judgeJobs(limits, o)
 	default:
 		f.judgeArchive(archive, limits, o)
 	}
+	agents := f.NodeAgents
+	if k := f.Kubernetes; k != nil && k.Serves != "" {
+		agents = slices.Concat(k.Agents, agents)
+	}
+	for _, agent := range agents {
+		judgeAgent(agent, limits, o)
+	}
+	if !f.Archive.Known() || archive.LastCapture.IsZero() {
+		f.judgeJobs(limits, o)
+	}
+}
+
+// timely returns the limits for the age of a backup.
+func (l Limits) timely() timely.Limits {
+	return timely.Limits{
+		Intervals: l.at("backup-late"), CriticalIntervals: l.at("backup-late-critical"),
+		Age: l.seconds("backup-age"), CriticalAge: l.seconds("backup-age-critical"),
+	}
+}
+
+// levelOf returns the level of a backup's age.
+func levelOf(v timely.Verdict) Level {
+	switch {
+	case v.Critical:
+		return Critical
+	case v.State != timely.OnTime:
+		return Warning
+	}
+	return OK
 }
 
 // The commands that fix missing backups.
@@ -37,38 +62,50 @@ var (
 	followChanges = command.New(command.Cluster|command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h", "--keep-daily", "14")
 )
 
-// clockTolerance is how far a time may be in the future before we report a wrong clock.
-const clockTolerance = 5 * time.Minute
-
 func (f *Facts) judgeArchive(archive Archive, limits Limits, o *outcome) {
-	if age := f.At.Sub(archive.LastCapture); age < -clockTolerance {
-		o.warn("the newest time in archive %s, %s, is in the future: a clock is wrong, and how old the archive is can't be known",
-			command.Quote(archive.Location), archive.LastCapture.UTC().Format(time.RFC3339))
+	rules, usual := limits.timely(), timely.Default()
+	rules.ByAge = rules.Age != usual.Age || rules.CriticalAge != usual.CriticalAge // the user knows the schedule better than the archive shows it
+	v, place := rules.Judge(timely.Backup{Newest: archive.LastCapture, Every: archive.Every}, f.At), command.Quote(archive.Location)
+	due := ""
+	if v.Every > 0 {
+		due = ", and one is due every " + inWords(v.Every)
+	}
+	switch {
+	case v.State == timely.Missing:
+		o.say(levelOf(v), "archive %s contains nothing of this etcd that can be restored", place)
+		return
+	case v.State == timely.WrongClock:
+		o.say(levelOf(v), "the newest time in archive %s, %s, is in the future: a clock is wrong, and how old the archive is can't be known",
+			place, archive.LastCapture.UTC().Format(time.RFC3339))
 		o.fix("set the clocks of this machine and of the one that writes the archive: timedatectl set-ntp true")
-	} else {
-		o.graded(age.Seconds(), limits.at("backup-age"), limits.at("backup-age-critical"),
-			"the newest change in archive %s is from %s ago", command.Quote(archive.Location), inWords(age))
-		if o.level.AtLeast(Warning) {
+	case archive.Files:
+		o.say(levelOf(v), "the newest snapshot in %s is from %s ago%s", place, inWords(v.Age), due)
+	default:
+		o.say(levelOf(v), "the newest change in archive %s is from %s ago%s", place, inWords(v.Age), due)
+		if v.State == timely.Late {
 			o.fix("its backup has stopped; start it again: %s; KEY is the public key (age1…) that it used before", followChanges)
 		}
 	}
-	if archive.LastVerify.IsZero() {
+	judgeReadBack(archive, f.At, o)
+}
+
+func judgeReadBack(archive Archive, at time.Time, o *outcome) {
+	verify := command.New(command.Archive, "verify")
+	switch {
+	case archive.Files: // nothing records that they were read
+	case archive.Faults > 0:
+		o.critical("archive %s had %s when it was last read back", command.Quote(archive.Location), etcd.Count(archive.Faults, "fault"))
+		o.fixSummary("see what is damaged: %s", verify)
+	case archive.LastVerify.IsZero():
 		o.info("archive %s was never read back", command.Quote(archive.Location))
-		if !o.level.AtLeast(Warning) {
-			o.fix("check that it can be restored: %s", command.New(command.Archive, "verify"))
-		}
-		return
+		o.fixSummary("check that it can be restored: %s", verify)
+	default:
+		o.shows("read back %s ago", inWords(at.Sub(archive.LastVerify)))
 	}
-	o.shows("read back %s ago", inWords(f.At.Sub(archive.LastVerify)))
 }
 
 func (f *Facts) judgeJobs(limits Limits, o *outcome) {
 	k := f.Kubernetes
-	if k != nil && k.Serves != "" {
-		for _, agent := range k.Agents {
-			judgeAgent(agent, limits, o)
-		}
-	}
 	ownSnapshots := f.judgeSnapshots(k != nil && (len(k.Agents) > 0 || slices.ContainsFunc(k.Jobs.Value, inSystem)), limits, o)
 	switch {
 	case k == nil:
@@ -99,7 +136,7 @@ func judgeAgent(agent Agent, limits Limits, o *outcome) {
 	case agent.Level == Unmeasured:
 		o.unknown(name, agent.Text)
 		return
-	case agent.Age.Seconds() >= limits.at("backup-age-critical"):
+	case limits.timely().JudgeAge(agent.Age, 0).Critical:
 		agent.Level = Critical
 	}
 	o.say(agent.Level, "%s: %s", name, agent.Text)
@@ -124,20 +161,18 @@ func judgeJob(job BackupJob, at time.Time, limits Limits, o *outcome) {
 		fixJob(job, o)
 		return
 	}
-	age := at.Sub(job.LastSuccess)
-	if age < -clockTolerance {
-		o.warn("%s succeeded at %s, which is in the future: a clock is wrong, and how long ago that was can't be known", name, job.LastSuccess.UTC().Format(time.RFC3339))
+	v := limits.timely().Judge(timely.Backup{Newest: job.LastSuccess, Every: job.Every}, at)
+	switch {
+	case v.State == timely.WrongClock:
+		o.warn("%s succeeded at %s, which is in the future: a clock is wrong, and how long ago that was can't be known",
+			name, job.LastSuccess.UTC().Format(time.RFC3339))
 		o.fix("set the clocks of this machine and of the control plane nodes: timedatectl set-ntp true")
 		return
+	case job.Every == 0:
+		o.say(levelOf(v), "%s succeeded %s ago, and how often it is due is not known", name, inWords(v.Age))
+	default:
+		o.say(levelOf(v), "%s last succeeded %s ago, and is due every %s", name, inWords(v.Age), inWords(job.Every))
 	}
-	if job.Every == 0 {
-		o.graded(age.Seconds(), limits.at("backup-age"), limits.at("backup-age-critical"),
-			"%s succeeded %s ago, and how often it is due is not known", name, inWords(age))
-		fixJob(job, o)
-		return
-	}
-	o.graded(age.Seconds()/job.Every.Seconds(), limits.at("backup-late"), limits.at("backup-late-critical"),
-		"%s last succeeded %s ago, and is due every %s", name, inWords(age), inWords(job.Every))
 	fixJob(job, o)
 }
 

@@ -32,7 +32,7 @@ var budgets = map[string]int{
 	"install.md":               900,
 	"maintenance-reference.md": 1550,
 	"maintenance.md":           950,
-	"monitoring.md":            1500,
+	"monitoring.md":            1550,
 	"recovery-by-hand.md":      850,
 	"recovery-reference.md":    1900,
 	"recovery.md":              1000,

@@ -53,7 +53,7 @@ const noStore = "AWS_ENDPOINT_URL=http://127.0.0.1:1 AWS_ACCESS_KEY_ID=none AWS_
 // something special.
 var exampleRuns = map[string]exampleRun{
 	"kubectl etcd status": {says: "3 of 3 members"},
-	"kubectl etcd status --fail-on warning -o jsonpath='{.items[*].verdict.level}'":      {says: "ok"},
+	"kubectl etcd status --fail-on warning -o jsonpath='{.items[*].verdict.level}'":      {exit: 3, says: "warning"},
 	"kubectl etcd health --check H02,H08 --set learner-age=5m --fail-on warning -o json": {says: `"level": "ok"`},
 	"kubectl etcd health --deep -o wide --fail-on never":                                 {env: certificatesInEnv, says: "H40"},
 	"kubectl etcd tune":                                          {env: certificatesInEnv, says: "CONFIDENCE"},
@@ -106,7 +106,9 @@ var exampleRuns = map[string]exampleRun{
 		says: "plan: restore revision", then: "test ! -e restored"},
 	"kubectl etcd restore --archive archive --identity archive-key.txt --at 15m --out-dir restored": {
 		then: "test -f restored/node1/member/snap/db"},
-	"kubectl etcd verify --archive archive --identity archive-key.txt --deep":       {says: "is complete"},
+	"kubectl etcd verify --archive archive --identity archive-key.txt --deep":       {fresh: true, says: "is complete"},
+	"kubectl etcd verify --archive archive":                                         {fresh: true},
+	"kubectl etcd backups --archive archive -o wide":                                {fresh: true},
 	"kubectl etcd index --archive archive --identity archive-key.txt":               {says: "is indexed"},
 	"kubectl etcd prune --archive archive --keep-within 48h --keep-daily 14 --yes":  {says: "nothing to prune"},
 	"kubectl etcd defrag --dry-run":                                                 {says: "3 members"},
@@ -205,7 +207,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd defrag":  {env: certificatesInEnv, exit: 2, says: "plan: defragment 3 members"}, // no terminal to confirm at
 	"kubectl etcd backup --follow --archive /backup/etcd --recipient age1… --keep-within 48h --keep-daily 14": {
 		env: certificatesInEnv, goesOn: true, then: "ls archive/*/main/*/*.kseg.age"},
-	"kubectl etcd backups --archive /backup/etcd":                                                      {says: "every moment from revision"},
+	"kubectl etcd backups --archive /backup/etcd":                                                      {fresh: true, says: "every moment from revision"},
 	"kubectl etcd tail --archive /backup/etcd --identity archive-key.txt --since 2h --deletes -n shop": {},
 	"kubectl etcd restore --archive /backup/etcd --identity archive-key.txt --to-revision 342 --out-dir restored --dry-run": {
 		says: "plan: restore revision", then: "test ! -e restored"},

@@ -26,8 +26,8 @@ func TestReleasedAgentArchive(t *testing.T) {
 	for release, verifyCode := range map[string]int{"55795600": 0, "0caee533": 3} {
 		t.Run(release, func(t *testing.T) {
 			enterArchives(t, release)
-			checkContains(t, run(t, "backups -o json --archive indexed"), read(t, "indexed.json"))
-			v := decode[timelines](t, runWithCode(t, verifyCode, "verify --deep -o json"+fromAgent))[0].Items
+			checkContains(t, run(t, "backups --late-after never -o json --archive indexed"), read(t, "indexed.json"))
+			v := decode[timelines](t, runWithCode(t, verifyCode, "verify --late-after never --deep -o json"+fromAgent))[0].Items
 			if len(v) != 1 || !v[0].Deep || !v[0].Origin.Proven {
 				t.Errorf("verify says %+v", v)
 			}
@@ -70,7 +70,7 @@ func TestReleasedEditions(t *testing.T) {
 	if holes := contents.Pruned; len(holes) != 2 || holes[1].First != 31 || holes[1].Last != 40 || holes[1].At.IsZero() {
 		t.Errorf("the pruned revisions are %+v", holes)
 	}
-	checkContains(t, run(t, "backups -o json --archive pruned"), read(t, "pruned.json"))
+	checkContains(t, run(t, "backups --late-after never -o json --archive pruned"), read(t, "pruned.json"))
 }
 
 func TestReleasedNodeFiles(t *testing.T) {

@@ -64,10 +64,10 @@ func TestReleasedArchives(t *testing.T) {
 		t.Run(archive.name, func(t *testing.T) {
 			enterArchives(t, "3f9c6bb")
 			from := " --archive " + archive.name + archive.keys
-			listed := run(t, "backups -o json --archive "+archive.name)
+			listed := run(t, "backups --late-after never -o json --archive "+archive.name)
 			checkContains(t, listed, read(t, archive.name+".json"))
 
-			all, verified := decode[timelines](t, listed)[0], decode[timelines](t, run(t, "verify --deep -o json"+from))[0]
+			all, verified := decode[timelines](t, listed)[0], decode[timelines](t, run(t, "verify --late-after never --deep -o json"+from))[0]
 			if len(all.Items) != len(archive.states) || len(verified.Items) != len(archive.states) {
 				t.Fatalf("%d timelines were listed and %d verified, want %d", len(all.Items), len(verified.Items), len(archive.states))
 			}

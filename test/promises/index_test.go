@@ -31,8 +31,8 @@ func TestReleasedArchivesCanBeIndexed(t *testing.T) {
 			if files, err := filepath.Glob(name + "/test/main/*/index/keys-*"); err != nil || len(files) == 0 || len(files) != len(first.Items) {
 				t.Errorf("%d timelines have the indexes %v, %v", len(first.Items), files, err)
 			}
-			checkContains(t, run(t, "backups -o json --archive "+name), read(t, name+".json"))
-			run(t, "verify --deep --identity archive-key.txt --archive "+name)
+			checkContains(t, run(t, "backups --late-after never -o json --archive "+name), read(t, name+".json"))
+			run(t, "verify --late-after never --deep --identity archive-key.txt --archive "+name)
 		})
 	}
 }

@@ -44,11 +44,11 @@ func TestReleasedArchivesCanGetNodeFiles(t *testing.T) {
 	storeFiles(t, "fork", "node0", 72*time.Hour)
 	storeFiles(t, "fork", "node0", 48*time.Hour)
 	storeFiles(t, "fork", "node1", 24*time.Hour)
-	checkContains(t, run(t, "backups -o json --archive fork"), read(t, "fork.json"))
-	if out := string(run(t, "backups --archive fork")); !strings.Contains(out, "node0     stored") || !strings.Contains(out, "2 versions") {
+	checkContains(t, run(t, "backups --late-after never -o json --archive fork"), read(t, "fork.json"))
+	if out := string(run(t, "backups --late-after never --archive fork")); !strings.Contains(out, "node0     stored") || !strings.Contains(out, "2 versions") {
 		t.Errorf("backups doesn't show the nodes:\n%s", out)
 	}
-	run(t, "verify --archive fork --identity archive-key.txt")
+	run(t, "verify --late-after never --archive fork --identity archive-key.txt")
 	run(t, "prune --archive fork --keep-last 1 --max-size 1KiB --yes")
 
 	for flags, want := range map[string]string{"--latest": "node1 24h0m0s", "--node=node0": "node0 48h0m0s", "--at=60h": "node0 72h0m0s"} {

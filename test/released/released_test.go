@@ -60,8 +60,9 @@ func TestReleasesLeaveNodeFiles(t *testing.T) {
 			}
 			must(t, os.CopyFS(dir, os.DirFS("../promises/testdata/3f9c6bb/archives")))
 			archiveWithFiles(t, filepath.Join(dir, "encrypted"))
-			run("backups --archive encrypted")
-			run("verify --deep --archive encrypted --identity archive-key.txt")
+			retired := map[string]string{"HEAD": " --late-after never"}[commit] // the releases call no backup late
+			run("backups --archive encrypted" + retired)
+			run("verify --deep --archive encrypted --identity archive-key.txt" + retired)
 			run("export --latest -f snapshot.db --archive encrypted --identity archive-key.txt")
 
 			aged := filepath.Join(dir, "aged")

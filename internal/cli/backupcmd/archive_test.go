@@ -69,7 +69,11 @@ func TestBackupsMarksACopy(t *testing.T) {
 		}
 		addTimeline(t, a, original, at.Add(ended))
 		addTimeline(t, a, fork, fork.Opened)
-		list, err := readHistories(t.Context(), a, []store.Timeline{original, fork})
+		all, err := readContents(t.Context(), a, []store.Timeline{original, fork})
+		if err != nil {
+			t.Fatal(err)
+		}
+		list, err := readHistories(t.Context(), a, all)
 		if err != nil || list[0].Copy || list[1].Copy != isCopy {
 			t.Errorf("the original ends after %s: %+v, %v", ended, list, err)
 		}

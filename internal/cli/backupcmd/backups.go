@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/clock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -30,6 +34,8 @@ const backupsExample = `  # Which times can be restored from the agent's archive
 const backupsLong = `Shows which times can be restored from an archive, and where there are gaps. If agents
 store their nodes' files, it also shows when each node's were stored.
 
+It also lists a folder of snapshot files. ` + lateHelp + `
+
 No private key is needed, because file names and metadata are not encrypted.
 
 ` + cli.FindsArchive + `
@@ -41,16 +47,21 @@ type backupsOptions struct {
 	cli.ArchiveFlags
 	etcd, nodeRoot string
 	onNode         bool
-	now            func() time.Time
+	lateFlag
+	now func() time.Time
 }
 
 // NewBackupsCommand builds "kubectl etcd backups".
 func NewBackupsCommand(s *cli.Session) *cobra.Command {
-	o := &backupsOptions{Session: s, now: time.Now}
+	o := &backupsOptions{Session: s}
 	c := &cobra.Command{
 		Use: "backups", Short: "Show which times can be restored from an archive",
 		Long: backupsLong, Example: backupsExample,
 		RunE: func(c *cobra.Command, _ []string) error {
+			o.now = clock.Of(c.Context())
+			if err := o.parseLate(); err != nil {
+				return err
+			}
 			if o.onNode || o.Given("node-root") {
 				return o.runOnNode()
 			}
@@ -63,6 +74,7 @@ func NewBackupsCommand(s *cli.Session) *cobra.Command {
 	cli.AddArchiveEtcd(c.Flags(), &o.etcd)
 	c.Flags().BoolVar(&o.onNode, "on-node", false, "list the snapshots of k3s or RKE2 on this server; run it as root")
 	c.Flags().StringVar(&o.nodeRoot, "node-root", "/", "with --on-node: `DIR` where the node's disk is mounted")
+	o.addLate(c.Flags())
 	declareBackups(s, c)
 	return c
 }
@@ -70,6 +82,7 @@ func NewBackupsCommand(s *cli.Session) *cobra.Command {
 // history is one timeline of the archive, for -o json and for the view.
 type history struct {
 	store.Timeline
+	outcome                      // the archive's, so the same for each timeline
 	Copy         bool            `json:"copy,omitempty"` // its etcd ran beside the original
 	Spans        []store.Span    `json:"restorable"`
 	Gaps         []gap           `json:"gaps,omitempty"`
@@ -83,6 +96,13 @@ type history struct {
 	Uncommitted  []string        `json:"uncommitted,omitempty"`
 	Unrecognized []string        `json:"strange,omitempty"`
 	NodeFiles    []nodeRow       `json:"nodeFiles,omitempty"` // the archive's, so the same for each timeline
+
+	live bool // the backup goes on in this timeline
+}
+
+// isDamaged reports whether the listing shows damage, or the last verification did.
+func (h history) isDamaged() bool {
+	return len(h.Damaged) > 0 || h.Verified != nil && h.Verified.Faults > 0
 }
 
 // gap is a range of revisions that can't be restored.
@@ -115,6 +135,9 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 		return o.snapshotsInstead(ctx, spec.Agent, err)
 	}
 	a, err := source.OpenArchive(ctx, spec)
+	if folder, ok := errors.AsType[*source.SnapshotsError](err); ok {
+		return o.printFiles(folder)
+	}
 	if err != nil {
 		return err
 	}
@@ -123,16 +146,31 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	list, err := readHistories(ctx, a.Archive, timelines)
+	all, err := readContents(ctx, a.Archive, timelines)
 	if err != nil {
 		return err
 	}
+	live, pace, err := facts.Pace(ctx, a.Archive, all)
+	if err != nil {
+		return err
+	}
+	list, err := readHistories(ctx, a.Archive, all)
+	if err != nil {
+		return err
+	}
+	whole := o.outcomeOf(pace, o.now())
+	if damage != nil || slices.ContainsFunc(list, history.isDamaged) {
+		whole.Verdict = verdictDamaged
+	}
 	nodes, err := readNodes(ctx, a.Archive)
 	if err != nil {
-		o.Warn(warning.Advisory("it is not known whether the archive has node files: %v", err))
+		o.Warn(warning.Shortfall("it is not known whether the archive has node files: %v", err))
+		if whole.Verdict == verdictOK {
+			whole.Verdict = verdictFailed
+		}
 	}
 	for i := range list {
-		list[i].NodeFiles = nodes
+		list[i].NodeFiles, list[i].outcome, list[i].live = nodes, whole, live != nil && live.Timeline.ID == list[i].ID
 	}
 	if len(list) == 0 && damage == nil {
 		empty := fmt.Errorf("archive %s is empty: %w", command.Quote(a.Location()), store.ErrNotFound)
@@ -145,10 +183,23 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 		return cli.WithHint(empty, "take a first backup: %s", cli.TakeBase)
 	}
 	result := cli.ListOf("ArchiveTimeline", list, func(h history) string { return string(h.ID) })
-	return errors.Join(o.Print(result, func(s *render.Screen) {
+	err = o.Print(result, func(s *render.Screen) {
 		views.Each(s, list, nil, o.view)
 		viewNodes(s, nodes)
-	}), damage)
+		viewFreshness(s, whole, o.HintFlags, spec.Archive.Found())
+	})
+	return cmp.Or(errors.Join(err, damage), whole.Verdict.exit())
+}
+
+// readContents lists each of the timelines.
+func readContents(ctx context.Context, a *store.Archive, timelines []store.Timeline) (all []*store.Contents, err error) {
+	all = make([]*store.Contents, len(timelines))
+	for i, t := range timelines {
+		if all[i], err = a.Contents(ctx, t); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
 }
 
 // readable reports whether key files can be read without a passphrase.
@@ -157,16 +208,11 @@ func readable(files []string) bool {
 	return err == nil
 }
 
-func readHistories(ctx context.Context, a *store.Archive, timelines []store.Timeline) (list []history, err error) {
-	all := make([]*store.Contents, len(timelines))
-	for i, t := range timelines {
-		if all[i], err = source.Trusted(ctx, a, t); err != nil {
-			return nil, err
-		}
-	}
+func readHistories(ctx context.Context, a *store.Archive, all []*store.Contents) (list []history, err error) {
 	copies := store.Copies(all)
-	for i, t := range timelines {
-		h, err := readHistory(ctx, a, t, all[i])
+	for _, c := range all {
+		t := c.Timeline
+		h, err := readHistory(ctx, a, t, c)
 		if err != nil {
 			return nil, err
 		}
@@ -221,6 +267,8 @@ func (o *backupsOptions) view(s *render.Screen, h history) {
 		state = s.State("faults", render.Warn)
 	case store.Ahead(h.LastTime, o.now()):
 		state = s.State("wrong clock", render.Warn)
+	case h.live && h.Freshness.State == timely.Late:
+		state = s.State("late", render.Bad)
 	case h.Copy:
 		state = s.State("copy", render.Warn)
 	case len(h.Gaps) > 0:

@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
@@ -73,7 +75,12 @@ func noSnapshots(set native.Set, before string) error {
 // printSnapshots shows a set that is not empty. way has the flags with which another command finds the same snapshots.
 func (o *backupsOptions) printSnapshots(set native.Set, way []string) error {
 	set = facts.WithInterval(set)
-	return o.Print(cli.ListOf("DistributionSnapshot", set.Snapshots, func(s native.Snapshot) string { return s.Name }), func(s *render.Screen) {
+	whole := o.outcomeOf(timely.Backup{Newest: set.Snapshots[0].Time, Every: set.Every}, o.now())
+	var items []ownSnapshot
+	for _, one := range set.Snapshots {
+		items = append(items, ownSnapshot{one, whole})
+	}
+	err := o.Print(cli.ListOf("DistributionSnapshot", items, func(s ownSnapshot) string { return s.Name }), func(s *render.Screen) {
 		table, names := render.Table{Columns: snapshotColumns}, map[string]bool{}
 		for _, one := range set.Snapshots {
 			where := one.Node
@@ -94,5 +101,42 @@ func (o *backupsOptions) printSnapshots(set native.Set, way []string) error {
 			render.Cell{Text: "; " + schedule + ". They are not encrypted, and the moments between them can't be restored."})
 		readOwn := slices.Concat([]string{"top", set.Snapshots[0].Name}, way)
 		s.Line(render.Cell{Text: "a name works wherever a snapshot file does: "}, render.Cell{Text: command.New(command.Nothing, readOwn...).String(), Tone: render.Strong})
+		viewFreshness(s, whole, o.HintFlags, false)
 	})
+	return cmp.Or(err, whole.Verdict.exit())
+}
+
+// ownSnapshot is a snapshot of k3s or RKE2, with the outcome for all of them.
+type ownSnapshot struct {
+	native.Snapshot
+	outcome
+}
+
+// listedFile is a file in a folder of snapshots, with the outcome for all of them.
+type listedFile struct {
+	source.SnapshotFile
+	outcome
+}
+
+// printFiles shows the snapshots in a folder. It reads none of them.
+func (o *backupsOptions) printFiles(folder *source.SnapshotsError) error {
+	files, pace := facts.FilesOf(folder.Files, o.etcd)
+	if len(files) == 0 {
+		return folder
+	}
+	whole := o.outcomeOf(pace, o.now())
+	var items []listedFile
+	table := render.Table{Columns: snapshotColumns[:3]}
+	for _, f := range files {
+		items = append(items, listedFile{f, whole})
+		table.Rows = append(table.Rows, []render.Cell{{Text: f.Name}, {Text: views.Ago(o.now().Sub(f.Time))}, {Text: render.Bytes(f.Bytes)}})
+	}
+	err := o.Print(cli.ListOf("SnapshotFile", items, func(f listedFile) string { return f.Name }), func(s *render.Screen) {
+		s.Table(table)
+		s.Line()
+		verify := command.New(command.Nothing, "verify", folder.Newest)
+		s.Line(render.Cell{Text: "they were not read; check the newest: "}, render.Cell{Text: verify.String(), Tone: render.Strong})
+		viewFreshness(s, whole, o.HintFlags, false)
+	})
+	return cmp.Or(err, whole.Verdict.exit())
 }

@@ -39,7 +39,7 @@ func declareBackup(s *cli.Session, c *cobra.Command) {
 
 func declareBackups(s *cli.Session, c *cobra.Command) {
 	archive := cli.Without("on-node node-root")
-	s.Declare(c, "node-root on-node",
+	s.Declare(c, "late-after node-root on-node",
 		cli.Mode{Name: "without --on-node", On: archive, Uses: "archive archive-name store-ca etcd identity"},
 		cli.Mode{On: cli.With("on-node node-root"), Refuses: "archive"},
 		cli.Finding(archive))
@@ -70,7 +70,7 @@ func declareVerify(s *cli.Session, c *cobra.Command) {
 		return l.Args[0]
 	}
 	s.Declare(c, "archive deep identity node-files", slices.Concat([]cli.Mode{
-		{Name: "with an archive", On: func(l cli.Line) bool { return file(l) == "" }, Uses: "archive-name store-ca etcd timeline trusted-writer"},
+		{Name: "with an archive", On: func(l cli.Line) bool { return file(l) == "" }, Uses: "archive-name store-ca etcd late-after timeline trusted-writer"},
 		{Name: "with --deep or a snapshot", On: func(l cli.Line) bool { return l.Has("deep node-files") || file(l) != "" }, Uses: "scratch-dir"},
 		{On: func(l cli.Line) bool { return file(l) == "" }, Uses: "context kubeconfig"}, // the hints for the agent get these
 		cli.Finding(func(l cli.Line) bool { return len(l.Args) == 0 }),

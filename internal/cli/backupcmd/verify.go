@@ -10,10 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/clock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/rebuild/fitting"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -34,6 +36,9 @@ const verifyExample = `  # Read, decrypt and check the whole archive of the agen
 
 const verifyLong = `Checks that an archive can be restored: reads everything back, and looks for damage and gaps.
 It also fails if there is no full backup to check, or if an index is damaged or hides changes.
+
+` + lateHelp + `
+A snapshot file is never late, nor is a --timeline.
 
 Without --identity only the encrypted files are checked, not their contents.
 
@@ -56,19 +61,21 @@ type verifyOptions struct {
 	nodeFiles string
 	deep      bool
 	scratch   string
-	now       func() time.Time
+	lateFlag
+	now func() time.Time
 }
 
 // verification is the result for a timeline.
 type verification struct {
 	*source.Verification
+	outcome // the archive's, so the same for all timelines
 	// Rebuild is about the whole archive, and the same for all timelines. An etcd for events has none.
 	Rebuild *rebuildCheck `json:"rebuild,omitempty"`
 }
 
 // NewVerifyCommand builds "kubectl etcd verify".
 func NewVerifyCommand(s *cli.Session) *cobra.Command {
-	o := &verifyOptions{Session: s, now: time.Now}
+	o := &verifyOptions{Session: s}
 	c := &cobra.Command{
 		Use: "verify [SNAPSHOT | LOCATION]", Short: "Check that a backup can be restored",
 		Long: verifyLong, Example: verifyExample, Args: cobra.MaximumNArgs(1),
@@ -76,6 +83,7 @@ func NewVerifyCommand(s *cli.Session) *cobra.Command {
 			if err := o.complete(args); err != nil {
 				return err
 			}
+			o.now = clock.Of(c.Context())
 			return o.run(c.Context())
 		},
 	}
@@ -85,11 +93,15 @@ func NewVerifyCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&o.deep, "deep", false, "restore in --scratch-dir, too, compare with the cluster's hashes, and check that a rebuild is possible")
 	c.Flags().StringVar(&o.nodeFiles, "node-files", "", "tar `FILE` with a control plane node's files, to check in place of the archive's; implies --deep")
 	c.Flags().StringVar(&o.scratch, "scratch-dir", ".", "with --deep: `DIR` for the temporary database")
+	o.addLate(c.Flags())
 	declareVerify(s, c)
 	return c
 }
 
 func (o *verifyOptions) complete(args []string) error {
+	if err := o.parseLate(); err != nil {
+		return err
+	}
 	o.deep = o.deep || o.nodeFiles != ""
 	if len(args) == 0 {
 		return nil
@@ -131,9 +143,21 @@ func (o *verifyOptions) runArchive(ctx context.Context, given []fitting.Candidat
 	if err != nil {
 		return err
 	}
+	all, err := readContents(ctx, a.Archive, timelines)
+	if err != nil {
+		return err
+	}
+	_, pace, err := facts.Pace(ctx, a.Archive, all)
+	if err != nil {
+		return err
+	}
+	whole := outcome{Verdict: verdictOK}
+	if spec.Archive.Timeline == "" { // an old timeline has ended, and is not late
+		whole = o.outcomeOf(pace, o.now()) // now, because the reading may take hours
+	}
 	var list []*source.Verification
-	for _, t := range timelines {
-		v, err := o.verify(ctx, a.Archive, t, len(spec.Archive.Identities) > 0)
+	for _, c := range all {
+		v, err := o.verify(ctx, a.Archive, c, len(spec.Archive.Identities) > 0)
 		if err != nil {
 			return err
 		}
@@ -149,35 +173,45 @@ func (o *verifyOptions) runArchive(ctx context.Context, given []fitting.Candidat
 	if rebuild != nil && rebuild.Possible && slices.ContainsFunc(list, func(v *source.Verification) bool { return len(v.Faults) > 0 }) {
 		rebuild.Fit.Caveats = append(rebuild.Fit.Caveats, "the archive is damaged, or a key for it is missing; the files fit the newest data that could be read, which may not be restorable")
 	}
+	switch {
+	case damage != nil || slices.ContainsFunc(list, isFaulty):
+		whole.Verdict = verdictDamaged
+	case !hasBase:
+		whole.Verdict = verdictFailed
+	case rebuild.verdict() != verdictOK:
+		whole.Verdict = rebuild.verdict()
+	}
 	var items []verification
 	for _, v := range list {
-		items = append(items, verification{v, rebuild})
+		items = append(items, verification{v, whole, rebuild})
 	}
 	result := cli.ListOf("ArchiveVerification", items, func(v verification) string { return string(v.Timeline) })
 	err = o.Print(result, func(s *render.Screen) {
-		views.Each(s, list, nil, viewVerification)
+		views.Each(s, items, nil, viewVerification)
 		o.viewRebuild(s, rebuild)
+		if hasBase {
+			viewFreshness(s, whole, o.HintFlags, spec.Archive.Found())
+		}
 	})
 	if slices.ContainsFunc(list, func(v *source.Verification) bool { return badIndexes(v) > 0 }) {
 		reindex := slices.Concat([]string{"index", "--repair"}, cli.ArchiveArgs(spec.Archive), etcdArgs(o.etcd))
 		o.Noticef("%s", command.Textf("hint: add correct indexes, which replaces and deletes nothing: %s", command.New(command.Nothing, reindex...)).With(o.HintFlags))
 	}
-	if err := errors.Join(err, damage, faulty(list)); err != nil {
+	if err := errors.Join(err, damage); err != nil {
 		return err
 	}
-	if !hasBase {
+	if whole.Verdict == verdictFailed && !hasBase {
 		return cli.WithHint(fmt.Errorf("nothing was verified, because no full backup was found in %s: %w", path.Join(a.ID().String(), o.Timeline), store.ErrNoBase),
 			"see what the archive contains: %s", cli.SeeBackups)
 	}
-	return rebuild.exit()
+	if whole.Verdict == verdictFailed {
+		return fmt.Errorf("read the newest data: %w", rebuild.unread)
+	}
+	return whole.Verdict.exit()
 }
 
-func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Timeline, hasKey bool) (*source.Verification, error) {
-	c, err := a.Contents(ctx, t)
-	if err != nil {
-		return nil, err
-	}
-	sealed := !hasKey && encrypted(c)
+func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, c *store.Contents, hasKey bool) (*source.Verification, error) {
+	t, sealed := c.Timeline, !hasKey && encrypted(c)
 	if sealed && o.deep {
 		return nil, cli.RunThis(cli.Usagef("--deep needs the private key: add --identity FILE"), rerun.Set("--identity", rerun.File))
 	}
@@ -195,7 +229,7 @@ func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, t store.Ti
 		return v, nil // a record would make it look verified, or damaged
 	}
 	last, _ := c.Latest()
-	note := store.Verified{At: o.now().UTC(), Opened: v.Opened, Deep: v.Deep, Last: last, Faults: len(v.Faults)}
+	note := store.Verified{At: o.now().UTC(), Opened: v.Opened, Deep: isCompared(v), Last: last, Faults: len(v.Faults)}
 	if err := a.NoteVerified(ctx, t.ID, note); err != nil {
 		o.Noticef("note: the result could not be recorded in the archive; nothing to do: %v", err)
 	}
@@ -228,16 +262,19 @@ func encrypted(c *store.Contents) bool {
 		slices.ContainsFunc(c.Segments, func(s store.Segment) bool { return s.Sealed })
 }
 
-// faulty returns an error if anything is damaged.
-func faulty(list []*source.Verification) error {
-	if slices.ContainsFunc(list, func(v *source.Verification) bool { return len(v.Faults)+badIndexes(v) > 0 }) {
-		return cli.ExitWith(cli.ExitDamaged)
-	}
-	return nil
+// isFaulty reports whether anything in a timeline is damaged.
+func isFaulty(v *source.Verification) bool { return len(v.Faults)+badIndexes(v) > 0 }
+
+// isCompared reports whether a timeline was restored, and a hash of the members confirms the result.
+func isCompared(v *source.Verification) bool {
+	return v.Deep && slices.ContainsFunc(v.Proofs, func(p restore.Proof) bool { return p.Proven })
 }
 
-func viewVerification(s *render.Screen, v *source.Verification) {
-	how := "decrypted and read"
+func viewVerification(s *render.Screen, item verification) {
+	v, how, good := item.Verification, "decrypted and read", "ok"
+	if item.Freshness.isFinding() {
+		good = "intact"
+	}
 	if !v.Opened {
 		how = "read as stored, not decrypted"
 	}
@@ -254,11 +291,11 @@ func viewVerification(s *render.Screen, v *source.Verification) {
 			Text: fmt.Sprintf(": the index of timeline %s; its backups are complete, %s", v.Timeline, how)})
 	case v.Bases == 0:
 		s.Say(2, s.State("empty", render.Warn), render.Cell{Text: fmt.Sprintf(": timeline %s has no full backup", v.Timeline), Tone: render.Strong})
-	case v.Deep && !slices.ContainsFunc(v.Proofs, func(p restore.Proof) bool { return p.Proven }):
+	case v.Deep && !isCompared(v):
 		s.Say(2, s.State("not compared", render.Warn), render.Cell{Tone: render.Strong,
 			Text: fmt.Sprintf(": timeline %s is complete, %s, but no hash of the members confirms it", v.Timeline, how)})
 	default:
-		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": timeline %s is complete, %s", v.Timeline, how), Tone: render.Strong})
+		s.Say(2, s.State(good, render.Good), render.Cell{Text: fmt.Sprintf(": timeline %s is complete, %s", v.Timeline, how), Tone: render.Strong})
 	}
 	for _, f := range faults {
 		s.Item(f.Object+": "+f.Error, render.Bad)

@@ -133,20 +133,20 @@ func (c *rebuildCheck) fit(ctx context.Context, data past.Source, candidates []f
 	return nil
 }
 
-// exit returns an error if files are damaged or don't fit. It returns none for an archive without files, or of a kind of
-// cluster that no files can rebuild: nothing is wrong with such a backup.
-func (c *rebuildCheck) exit() error {
+// verdict says whether files are damaged or don't fit. It is ok for an archive without files, or of a kind of cluster that
+// no files can rebuild: nothing is wrong with such a backup.
+func (c *rebuildCheck) verdict() verdict {
 	switch {
 	case c == nil:
-		return nil
+		return verdictOK
 	case c.Stored != nil && len(c.Stored.Damaged) > 0:
-		return cli.ExitWith(cli.ExitDamaged)
+		return verdictDamaged
 	case c.unread != nil:
-		return fmt.Errorf("read the newest data: %w", c.unread)
+		return verdictFailed
 	case c.State == rebuildImpossible && (c.given || c.Why.Reason != fitting.Unsupported && c.Why.Reason != fitting.ExternalCA):
-		return cli.ExitWith(cli.ExitFindings)
+		return verdictNoRebuild
 	}
-	return nil
+	return verdictOK
 }
 
 var storeNodeFiles = command.New(command.Kubernetes, "agent", "install", "--store-node-files")

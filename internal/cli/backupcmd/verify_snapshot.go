@@ -23,6 +23,7 @@ type snapshotVerification struct {
 	Keys     int64             `json:"keys"`
 	Warnings []warning.Warning `json:"warnings,omitempty"`
 	Rebuild  *rebuildCheck     `json:"rebuild"`
+	Verdict  verdict           `json:"verdict"`
 }
 
 func (o *verifyOptions) runSnapshot(ctx context.Context, given []fitting.Candidate) (err error) {
@@ -42,6 +43,7 @@ func (o *verifyOptions) runSnapshot(ctx context.Context, given []fitting.Candida
 	if err := o.checkSnapshot(ctx, read.File, given, v.Rebuild); err != nil {
 		return err
 	}
+	v.Verdict = v.Rebuild.verdict()
 	err = o.Print(render.Object{Kind: "SnapshotVerification", Name: o.file, Value: v}, func(s *render.Screen) {
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": %s is a complete snapshot", v.Path), Tone: render.Strong})
 		views.Fact(s, "read", "revision %d, %s", v.Revision, etcd.Count(v.Keys, "key"))
@@ -51,7 +53,7 @@ func (o *verifyOptions) runSnapshot(ctx context.Context, given []fitting.Candida
 	if err != nil {
 		return err
 	}
-	return v.Rebuild.exit()
+	return v.Verdict.exit()
 }
 
 func (o *verifyOptions) checkSnapshot(ctx context.Context, file *snapshot.File, given []fitting.Candidate, check *rebuildCheck) error {

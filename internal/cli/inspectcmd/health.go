@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,6 +20,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -218,6 +220,7 @@ func (o *healthOptions) collectBySSH(ctx context.Context) ([]recording.Cluster, 
 	o.announceSample()
 	clusters, err := nodes.observe(ctx, nodeRequest{Measure: true, Sample: o.sample, Deep: o.deep, Keys: o.readsKeys()})
 	for i, c := range clusters {
+		clusters[i].Facts.NodeAgents = facts.Agents(nodes.backups(c), describeBackup)
 		if o.Location != "" { // the store's credentials are on this machine
 			clusters[i].Facts.Archive = o.Archived(ctx, o.Session, &connect.Cluster{Cluster: discover.Cluster{Name: c.Name}})
 		}
@@ -232,12 +235,20 @@ func (o *healthOptions) announceSample() {
 }
 
 func (o *healthOptions) measure(ctx context.Context, c *connect.Cluster, config *rest.Config) recording.Cluster {
-	m := &facts.Measurement{Sample: o.sample, Keys: o.readsKeys(), Describe: describeBackup, Archive: o.NewestBackup(&o.ArchiveFlags, c, time.Now)}
-	if c.Kubernetes != nil || o.Location != "" {
-		m.Archive = func(ctx context.Context) health.Fact[health.Archive] { return o.Archived(ctx, o.Session, c) }
+	here := sync.OnceValue(func() []agent.Backup { return facts.Backups(ctx, c, o.NodeRoot, o.Timeout) })
+	m := &facts.Measurement{Sample: o.sample, Keys: o.readsKeys(), Describe: describeBackup}
+	m.Archive = func(ctx context.Context) health.Fact[health.Archive] {
+		archive := o.Archived(ctx, o.Session, c)
+		if c.Kubernetes != nil || o.Location != "" {
+			return archive
+		}
+		return facts.NewestBackup(archive, here(), time.Now())
 	}
 	observer := facts.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout, Deep: o.deep, Config: config}
 	found, err := observer.Collect(ctx, m)
+	if c.Kubernetes == nil {
+		found.NodeAgents = facts.Agents(here(), describeBackup)
+	}
 	seen := observed(&o.Target, c, found)
 	seen.Refused = failure(o.Session, err)
 	if found.Overview.Verdict.State == etcd.Unknown {

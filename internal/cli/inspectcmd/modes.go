@@ -8,7 +8,7 @@ import (
 )
 
 func declareStatus(s *cli.Session, c *cobra.Command) {
-	s.Declare(c, "ssh watch", append(connecting("without --ssh", cli.Without("ssh")),
+	s.Declare(c, "skip-backup ssh watch", append(connecting("without --ssh", cli.Without("ssh")),
 		cli.Mode{Name: "with --watch", On: cli.With("watch"), Owns: "interval", Enter: func(cli.Line) rerun.Line { return rerun.Add("--watch") }},
 		cli.Mode{Name: "without --watch", On: cli.Without("watch"), Uses: "fail-on"},
 	)...)

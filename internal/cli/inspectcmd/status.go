@@ -16,7 +16,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
@@ -26,6 +25,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
@@ -53,8 +53,9 @@ Where etcd has no pods, it asks to start some. ETCDCTL_ENDPOINTS is ignored; use
 
 To bring back a deleted object, use kubectl etcd undelete TYPE/NAME.
 
-A certificate that expires within 30 days is a warning, within 7 days critical. A continuous backup
-that is late, stopped or damaged is a warning.
+A certificate that expires within 30 days is a warning, within 7 days critical. A backup that is
+late, stopped, hung or damaged is a warning. With --fail-on warning, so is finding none: add
+--skip-backup if yours can't be seen from the cluster.
 
 With --on-node the API server is not needed: the members are found through the files on the node
 (not on Talos). That node's disk, addresses and certificates are checked too, and etcd's log if it
@@ -65,10 +66,11 @@ In -o json durations are seconds, and sizes are bytes.`
 // statusOptions are the options of "kubectl etcd status".
 type statusOptions struct {
 	cli.Target
-	watch    bool
-	interval time.Duration
-	failOn   string
-	ssh      cli.SSHHosts
+	watch      bool
+	interval   time.Duration
+	failOn     string
+	skipBackup bool
+	ssh        cli.SSHHosts
 
 	surveys []facts.Survey // one for each cluster
 }
@@ -89,7 +91,7 @@ type clusterStatus struct {
 	NewestSnapshot *native.Snapshot `json:"newestSnapshot,omitempty"`
 
 	own       native.Set
-	backupFix command.Text // for the first backup that is in doubt
+	backupFix command.Text // for the finding of judgeBackup
 }
 
 // NewStatusCommand builds "kubectl etcd status".
@@ -106,6 +108,7 @@ func NewStatusCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVarP(&o.watch, "watch", "w", false, "refresh until stopped")
 	c.Flags().DurationVar(&o.interval, "interval", 2*time.Second, "with --watch: `TIME` between refreshes")
 	c.Flags().StringVar(&o.failOn, "fail-on", string(etcd.LevelCritical), "exit with code 3 from this `SEVERITY` on: warning, critical, never")
+	c.Flags().BoolVar(&o.skipBackup, "skip-backup", false, "leave the backup out of the verdict, for example if a node's cron job takes it")
 	o.ssh.AddFlag(c.Flags())
 	o.AddFlags(c.Flags())
 	declareStatus(s, c)
@@ -160,7 +163,7 @@ func (o *statusOptions) runBySSH(ctx context.Context) error {
 	observe := func() (clusters []clusterStatus, err error) {
 		seen, err := nodes.observe(ctx, nodeRequest{})
 		for _, c := range seen {
-			clusters = append(clusters, o.judge(c, nodes.backups(c)))
+			clusters = append(clusters, o.judge(c, nodes.backups(c), nil))
 		}
 		return clusters, err
 	}
@@ -225,7 +228,11 @@ func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster)
 			if !hasAgent(continuous) {
 				found.Snapshots = facts.Snapshots(ctx, c, o.NodeRoot, o.Timeout)
 			}
-			clusters[i] = o.judge(observed(&o.Target, c, found), continuous)
+			var jobs []health.BackupJob
+			if len(continuous) > 0 && !hasAgent(continuous) {
+				jobs = facts.SystemJobs(ctx, c, o.Timeout).Value // if they can't be listed, no backup is known
+			}
+			clusters[i] = o.judge(observed(&o.Target, c, found), continuous, jobs)
 			return err
 		})
 	}
@@ -242,7 +249,7 @@ func hasAgent(backups []agent.Backup) bool {
 	return slices.ContainsFunc(backups, func(b agent.Backup) bool { return b.State != agent.None })
 }
 
-func (o *statusOptions) judge(c recording.Cluster, backups []agent.Backup) clusterStatus {
+func (o *statusOptions) judge(c recording.Cluster, backups []agent.Backup, jobs []health.BackupJob) clusterStatus {
 	seen, flags := c.Facts.Observation, hintFlags(o.Session, c)
 	overview := seen.Overview
 	overview.Verdict = rules.Evaluate(seen).Verdict(overview.Verdict)
@@ -250,12 +257,11 @@ func (o *statusOptions) judge(c recording.Cluster, backups []agent.Backup) clust
 	overview.Verdict.Alternatives = advice.WithFlags(overview.Verdict.Alternatives, flags)
 	status := newClusterStatus(c, overview)
 	status.Notes, status.Backups = slices.Concat(c.Notes, rules.Unchecked(seen)), backups
-	if i := slices.IndexFunc(backups, isInDoubt); i >= 0 {
-		status.backupFix = views.BackupFix(backups[i]).With(flags)
-	}
 	if own := c.Facts.Snapshots.Value; len(own.Snapshots) > 0 && !hasAgent(backups) {
 		status.own, status.NewestSnapshot = own, &own.Snapshots[0]
 	}
+	o.judgeBackup(&status, jobs)
+	status.backupFix = status.backupFix.With(flags)
 	return status
 }
 
@@ -343,20 +349,11 @@ func (o *statusOptions) hint(clusters []clusterStatus) {
 func (o *statusOptions) verdict(clusters []clusterStatus) error {
 	for _, c := range clusters {
 		level := c.Verdict.Level
-		if level == etcd.LevelOK && slices.ContainsFunc(c.Backups, isInDoubt) {
-			level = etcd.LevelWarning
-		}
 		if o.failOn != "never" && (level == etcd.LevelCritical || level == etcd.LevelWarning && o.failOn == string(etcd.LevelWarning)) {
 			return cli.ExitWith(cli.ExitFindings)
 		}
 	}
 	return nil
-}
-
-// isInDoubt reports whether a backup is installed, and fails or can't be asked.
-func isInDoubt(b agent.Backup) bool {
-	silent := func(a agent.Agent) bool { return a.Silent != "" && !a.Single }
-	return b.State.Fails() || b.State == agent.Unknown && slices.ContainsFunc(b.Agents, silent)
 }
 
 // terminatingNamespace returns the namespace whose deletion began last, if etcd still remembers its contents.

@@ -64,7 +64,7 @@ func viewCluster(s *render.Screen, c clusterStatus) {
 		s.Item(reason, render.Plain)
 	}
 	views.Fix(s, c.Verdict.Fix, c.Verdict.Alternatives...)
-	works := c.Verdict.Level == etcd.LevelOK || c.Verdict.State == etcd.Attention
+	works := c.Verdict.State == etcd.Healthy || c.Verdict.State == etcd.Attention
 	if works && !c.backupFix.IsZero() { // otherwise etcd comes first, and may be why the backup fails
 		s.Text(0, "Fix for the backup: "+c.backupFix.Mark(render.Whole), render.Strong)
 	}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -215,19 +214,6 @@ func TestWatchAppends(t *testing.T) {
 	}
 	if got := out.String(); strings.Count(got, "MEMBER") != 2 || strings.Contains(got, "\x1b") {
 		t.Errorf("got %q", got)
-	}
-}
-
-// A script that passed without an agent still passes, and one with an agent learns that it has stopped.
-func TestStatusFailsOnTheBackup(t *testing.T) {
-	for state, fails := range map[agent.State]bool{
-		agent.Good: false, agent.Degraded: false, agent.None: false, agent.Unknown: false, agent.Late: true, agent.Stopped: true, agent.Damaged: true,
-	} {
-		c := clusterStatus{Overview: etcd.Overview{Verdict: etcd.Verdict{Level: etcd.LevelOK}}, Backups: []agent.Backup{{State: state}}}
-		onWarning, onCritical := (&statusOptions{failOn: "warning"}).verdict([]clusterStatus{c}), (&statusOptions{failOn: "critical"}).verdict([]clusterStatus{c})
-		if (onWarning != nil) != fails || onCritical != nil {
-			t.Errorf("%s: %v and %v", state, onWarning, onCritical)
-		}
 	}
 }
 

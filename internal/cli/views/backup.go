@@ -92,6 +92,9 @@ func BackupFix(b agent.Backup) command.Text {
 	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Report != nil && a.Report.OtherWriter != "" }):
 		return command.Textf("uninstall the agents of the copy, or give them another --archive-name; it takes up to 10 minutes until that shows")
 	case b.Name == "":
+		if i := slices.IndexFunc(b.Agents, func(a agent.Agent) bool { return a.Silent != "" }); i >= 0 {
+			return command.Textf("find out on %s why the agent's process hangs; this shows its ID: ss -ltnp sport = :%d", b.Agents[i].Node, agent.DefaultPort)
+		}
 		return command.Text{}
 	}
 	a, writes := b.Writer()

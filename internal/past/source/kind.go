@@ -126,26 +126,47 @@ func (a Archive) unlessObject(ctx context.Context, bucket *store.Bucket, err err
 type SnapshotsError struct {
 	Folder string
 	Newest string // the path or the address of the one that was written last
+	Files  []SnapshotFile
+}
+
+// SnapshotFile is a file that is named like a snapshot. It was not read.
+type SnapshotFile struct {
+	Name  string    `json:"name"`
+	Time  time.Time `json:"time"` // from its name, because a copy is newer; or else when it was written
+	Bytes int64     `json:"bytes"`
+}
+
+func snapshotFile(o *blob.ListObject) SnapshotFile {
+	at, err := time.Parse("20060102T150405Z", timeInName.FindString(o.Key))
+	if err != nil {
+		at = o.ModTime
+	}
+	return SnapshotFile{Name: o.Key, Time: at, Bytes: o.Size}
 }
 
 func (e *SnapshotsError) Error() string {
 	return e.Folder + " is a folder of snapshot files, and no archive or data directory"
 }
 
-// mostListed limits the search for snapshots, which only improves an error.
-const mostListed = 5000
+// mostListed limits the search for snapshots.
+const mostListed = 100_000
 
 // unlessSnapshots returns err, which says why a folder can't be read, unless it has snapshot files.
 func unlessSnapshots(ctx context.Context, folder *store.Bucket, err error) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	newest, list := &blob.ListObject{}, folder.List(&blob.ListOptions{Delimiter: "/"})
+	var files []SnapshotFile
 	for range mostListed {
 		o, failed := list.Next(ctx)
 		if failed != nil {
 			break
 		}
-		if etcdName.MatchString(o.Key) && snapshotName.MatchString(o.Key) && !notOffered.MatchString(o.Key) && !o.ModTime.Before(newest.ModTime) {
+		if !etcdName.MatchString(o.Key) || !snapshotName.MatchString(o.Key) || notOffered.MatchString(o.Key) {
+			continue
+		}
+		files = append(files, snapshotFile(o))
+		if !o.ModTime.Before(newest.ModTime) {
 			newest = o
 		}
 	}
@@ -153,11 +174,12 @@ func unlessSnapshots(ctx context.Context, folder *store.Bucket, err error) error
 		return err
 	}
 	place, _, _ := strings.Cut(folder.String(), "?")
-	return &SnapshotsError{folder.String(), strings.TrimSuffix(place, "/") + "/" + newest.Key + folder.String()[len(place):]}
+	return &SnapshotsError{folder.String(), strings.TrimSuffix(place, "/") + "/" + newest.Key + folder.String()[len(place):], files}
 }
 
 var (
-	etcdName = regexp.MustCompile(`etcd|snapshot|on-demand|\.db`)
+	etcdName   = regexp.MustCompile(`etcd|snapshot|on-demand|\.db`)
+	timeInName = regexp.MustCompile(`\d{8}T\d{6}Z`)
 	// notOffered matches the files of a data directory, the bases of an archive, and snapshots that may lack data.
 	notOffered = regexp.MustCompile(`\.snap\.db$|^base-[0-9a-f]{16}-|-doubtful\.db`)
 )

@@ -161,11 +161,11 @@ func (s *site) newest() []string {
 
 // verify runs verify for the archive, or for the newest file.
 func (s *site) verify() (string, int) {
-	what := "--archive=" + s.location
+	what := []string{"--archive", s.location, "--late-after", "never"} // the drill's days are not the machine's
 	if !s.archive {
-		what = s.newest()[0]
+		what = s.newest()[:1]
 	}
-	return s.start(0, "verify", what, "--identity", s.keyFile, "--deep", "--scratch-dir", s.home).end()
+	return s.start(0, append([]string{"verify", "--identity", s.keyFile, "--deep", "--scratch-dir", s.home}, what...)...).end()
 }
 
 // checkIntact checks rule 3 before any harm.

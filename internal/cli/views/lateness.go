@@ -1,0 +1,23 @@
+package views
+
+import (
+	"k8s.io/apimachinery/pkg/util/duration"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// Lateness says why a backup is not on time.
+func Lateness(v timely.Verdict) string {
+	switch {
+	case v.State == timely.Missing:
+		return "there is none that can be restored"
+	case v.State == timely.WrongClock:
+		return "the newest backup is from " + render.Time(v.Newest) + ", in the future, so its age is not known"
+	}
+	text := "the newest backup is from " + Ago(v.Age) + ", and the limit is " + duration.HumanDuration(v.LateAfter)
+	if v.Every > 0 {
+		text += "; one was stored every " + duration.HumanDuration(v.Every)
+	}
+	return text
+}
