@@ -62,6 +62,7 @@ type entry struct {
 	flags      uint32
 	key, value []byte
 	leaf       uint64 // its page
+	offset     int    // of the value in that page
 }
 
 // openBolt finds the current meta page and checks that the file has all the pages that it mentions.

@@ -1,12 +1,10 @@
 package snapshot
 
 import (
-	"bytes"
 	"context"
 	"io"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // Check checks every page and record of a database that has no sha256. If it passes, bbolt may open it. The warnings
@@ -16,10 +14,11 @@ func Check(ctx context.Context, r io.ReaderAt, size int64) (warnings []warning.W
 	if err != nil {
 		return nil, err
 	}
-	if _, err := d.verify(ctx); err != nil {
+	file, err := d.verify(ctx)
+	if err != nil || file.Doubt.IsZero() {
 		return nil, err
 	}
-	return d.doubts(ctx)
+	return []warning.Warning{file.Doubt}, nil
 }
 
 // CheckDataDir is [Check] for the database of a data directory. It finds no damage in one that etcd writes meanwhile.
@@ -39,23 +38,4 @@ func CheckDataDir(ctx context.Context, path string) error {
 		return nil //nolint:nilerr // it was written
 	}
 	return err
-}
-
-// doubts warns of values with a whole page of zeros. A large value goes on in pages without a header, so nothing else
-// shows that a disk has lost one.
-func (d *Database) doubts(ctx context.Context) (warnings []warning.Warning, err error) {
-	zeros, count, first := make([]byte, min(d.file.pageSize, 4096)), 0, ""
-	err = d.Records(ctx, 0, d.Revision, func(r Record, value []byte) error {
-		if bytes.Contains(value, zeros) {
-			if count++; count == 1 {
-				first = string(r.Key)
-			}
-		}
-		return nil
-	})
-	if count > 0 {
-		warnings = append(warnings, warning.Advisory("the disk may have lost a part of %s, such as %s: it has a whole page of zeros",
-			etcd.Count(count, "value"), first))
-	}
-	return warnings, err
 }

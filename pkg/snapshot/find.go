@@ -137,12 +137,7 @@ func (f *Found) Open(ctx context.Context, path string) (*File, error) {
 		return nil, err
 	}
 	file.Path, file.Size, file.SHA256, file.found = path, f.Size(), f.sha256, f
-	if !f.Bare {
-		return file, nil
-	}
-	doubts, err := d.doubts(ctx)
-	file.Warnings = append(file.Warnings, doubts...)
-	return file, err
+	return file, nil
 }
 
 // LooksPlain reports whether a file begins and ends like a snapshot, so that [Open] needs no [Find].

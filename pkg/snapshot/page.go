@@ -59,7 +59,7 @@ func (p page) leaf(i int) (entry, error) {
 		return entry{}, damaged("page %d: element %d reaches beyond the page", p.id, i)
 	}
 	body := h[pos : pos+ksize+vsize]
-	return entry{flags: bo.Uint32(h), key: body[:ksize:ksize], value: body[ksize:], leaf: p.id}, nil
+	return entry{flags: bo.Uint32(h), key: body[:ksize:ksize], value: body[ksize:], leaf: p.id, offset: at + int(pos+ksize)}, nil
 }
 
 func (p page) branch(i int) (key []byte, child uint64, err error) {

@@ -40,6 +40,7 @@ type scan struct {
 	hashKV     kvHasher
 	last       int64 // revision of the previous record, or of the last compaction
 	missing    int64 // revisions above the compaction without a record
+	lost       lostBlocks
 	kubernetes bool
 	namespaces bool // there are keys of namespaces
 }
@@ -154,6 +155,9 @@ func (s *scan) record(e entry) error {
 	s.readable.take(e, readable)
 	s.hashKV.add(r, e, kept)
 	s.pods.see(r)
+	if e.offset > 0 { // later records are in no page
+		s.lost.see(r, e)
+	}
 	s.kubernetes = s.kubernetes || isKubernetesKey(r.Key)
 	s.namespaces = s.namespaces || isNamespaceKey(r.Key)
 	if r.Revision > s.last && s.last > 0 { // each revision after the compaction should have a record

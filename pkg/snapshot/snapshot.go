@@ -53,6 +53,8 @@ type File struct {
 	Version  string        `json:"version"` // stored cluster version; empty before 3.5
 	// Warnings describe irregularities that don't prevent a restore.
 	Warnings []warning.Warning `json:"warnings,omitempty"`
+	// Doubt is the one of Warnings that is about likely damage, which can't be proven; or it is zero.
+	Doubt warning.Warning `json:"-"`
 
 	file  *os.File      // the file given to OpenFile, which the caller closes
 	found *Found        // set by Found.Open
@@ -187,6 +189,9 @@ func (d *Database) verify(ctx context.Context) (*File, error) {
 		return nil, err
 	}
 	f.Version = string(cluster[clusterVersionKey])
+	if f.Doubt = found.lost.warning(); !f.Doubt.IsZero() {
+		f.Warnings = append(f.Warnings, f.Doubt)
+	}
 	if found.missing > 0 {
 		f.Warnings = append(f.Warnings, warning.Advisory("the source had lost the records of %s between %d and %d",
 			etcd.Count(found.missing, "revision"), max(d.CompactRevision, 1), d.Revision))
