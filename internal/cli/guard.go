@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	judge "github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -23,6 +24,48 @@ import (
 type Guard struct {
 	op        judge.Operation
 	overruled []string
+	goes      []string // the members that the change removes
+	adds      bool
+	odd       []etcd.MemberView // by their hashes
+}
+
+// Removes names the members that the change removes, and whether new ones follow. A member with other data may go.
+func (g *Guard) Removes(members []string, adds bool) { g.goes, g.adds = members, adds }
+
+// Marked returns an overview with the agreements that [Guard.Refusals] has found, so that a plan lets no odd member lead.
+func (g *Guard) Marked(overview etcd.Overview) etcd.Overview {
+	overview.Members = slices.Clone(overview.Members)
+	for _, odd := range g.odd {
+		if at := slices.IndexFunc(overview.Members, func(m etcd.MemberView) bool { return m.Source == odd.Source }); at >= 0 {
+			overview.Members[at].Agreement = odd.Agreement
+		}
+	}
+	return overview
+}
+
+// findings returns what status finds, with the hashes that the operation needs.
+func (g *Guard) findings(ctx context.Context, t *Target, c *connect.Cluster, overview etcd.Overview) judge.Findings {
+	var needs cluster.Needs
+	switch {
+	case g.op&(judge.ChangeMembers|judge.Promote) != 0:
+		needs = cluster.FreshHashes
+	case g.op&(judge.DisarmCorrupt|judge.Defragment|judge.Compact|judge.MoveLeader) != 0:
+		needs = cluster.Hashes
+	}
+	observer := facts.Observer{Cluster: c, NodeRoot: t.NodeRoot, Timeout: t.Timeout, Deep: true}
+	seen := observer.Observe(ctx, overview, needs)
+	all := judge.Evaluate(seen)
+	if sources, strangers := control.WithoutStrangers(c.Sources(), overview); len(strangers) > 0 && needs == cluster.FreshHashes {
+		seen = observer.Observe(ctx, etcd.Observe(ctx, sources, t.Timeout), needs) // the change goes on without them
+		all = append(all, slices.DeleteFunc(judge.Evaluate(seen), func(f judge.Finding) bool { return !f.IsDifferentData() })...)
+	}
+	g.odd = seen.OddHashes()
+	for _, m := range seen.Members {
+		if reason := seen.Hashes[m.Source].Reason; reason != "" && needs == cluster.FreshHashes {
+			t.NoticeWrapped("note: the data of %s was not compared with the others' (%s)", m.Name, reason)
+		}
+	}
+	return all
 }
 
 // AddFlag makes g guard an operation, and adds --overrule.
@@ -30,6 +73,9 @@ func (g *Guard) AddFlag(flags *pflag.FlagSet, op judge.Operation) {
 	g.op = op
 	flags.Var(g, "overrule", "continue despite these `FINDINGS`, at the risk of losing data: "+strings.Join(judge.Guards(op), ", "))
 }
+
+// Watch makes g look at the cluster for an operation that no finding blocks.
+func (g *Guard) Watch(op judge.Operation) { g.op = op }
 
 // Only leaves the part of its operation that this run carries out.
 func (g *Guard) Only(op judge.Operation) { g.op &= op }
@@ -55,16 +101,17 @@ func (g *Guard) Refusals(ctx context.Context, t *Target, c *connect.Cluster, ove
 	if g.op == 0 {
 		return nil
 	}
-	var needs cluster.Needs
-	if g.op&(judge.DisarmCorrupt|judge.Defragment|judge.Compact) != 0 {
-		needs = cluster.Hashes
-	}
-	seen := facts.Observer{Cluster: c, NodeRoot: t.NodeRoot, Timeout: t.Timeout, Deep: true}.Observe(ctx, overview, needs)
-	all := judge.Evaluate(seen)
+	all := g.findings(ctx, t, c, overview)
 	for _, found := range all.Warning(g.op) {
 		t.Warn(warning.Advisory("%s", found.Text))
 	}
-	blocking := all.Blocking(g.op)
+	var goes []etcd.MemberView
+	for _, name := range g.goes {
+		if view, err := maintain.FindMember(overview, name); err == nil { // the plan reports the others
+			goes = append(goes, view)
+		}
+	}
+	blocking := slices.DeleteFunc(all.Blocking(g.op), func(f judge.Finding) bool { return f.Allows(goes, g.adds) })
 	var ids []string
 	for _, found := range blocking {
 		ids = append(ids, string(found.Rule()))

@@ -109,8 +109,11 @@ func Unread(ctx context.Context, c *connect.Cluster, timeout time.Duration, reas
 	overview, errs := etcd.Observe(ctx, c.Sources(), timeout), []error{ctx.Err(), c.Refused(ctx), ErrNoVoter}
 	for i, m := range c.Members {
 		answers := slices.ContainsFunc(overview.Members, func(v etcd.MemberView) bool { return v.Source == m.Name && v.Status != nil })
-		if answers && errors.Is(c.CheckMember(ctx, i, timeout), etcd.ErrOutvoted) {
-			return fmt.Errorf("%s: %w", m.Name, etcd.ErrOutvoted)
+		if !answers {
+			continue
+		}
+		if err := c.CheckMember(ctx, i, timeout); errors.Is(err, etcd.ErrOutvoted) {
+			return fmt.Errorf("%s: %w", m.Name, err)
 		}
 	}
 	for _, m := range overview.Members {

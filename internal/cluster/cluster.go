@@ -31,7 +31,7 @@ type Observation struct {
 	Flags   map[string]Fact[map[string]string] // of the processes whose pods are not known
 	Links   map[string]Fact[[]etcd.ID]         // the peers that each is connected to; read on a node, or while a member fails
 	Ports   map[string]Ports                   // as this node sees them; tried while a member or a link fails
-	Hashes  map[string]Fact[etcd.Hash]         // of the voters; read while the alarm CORRUPT is raised, or if they work and have little data
+	Hashes  map[string]Fact[etcd.Hash]         // of the voters; with much data, those of the last compaction
 
 	Node *nodestate.State // of the node that this runs on
 	Own  string           // the source of that node's member
@@ -66,6 +66,7 @@ type Needs uint
 const (
 	Causes Needs = 1 << iota // logs, connections, what fills etcd, and the API servers
 	Hashes
+	FreshHashes // Hashes, for which members also read much data
 )
 
 // Obstacle is a setting with which a node would not work, even if its member had good data.

@@ -98,8 +98,11 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs clu
 			asked.Go(func() { f.ControlPlane = controlPlane(bounded, c) })
 		}
 	}
-	if needs&cluster.Hashes != 0 && (f.Corrupt() || o.hashesAreCheap(f) && survey.hashesAreDue(overview.At)) {
-		asked.Go(func() { f.Hashes = o.hashes(ctx, f.Voters()); survey.hashed(overview.At, f.Hashes) })
+	if needs&(cluster.Hashes|cluster.FreshHashes) != 0 && (f.Corrupt() || survey.hashesAreDue(overview.At)) {
+		asked.Go(func() {
+			f.Hashes = o.hashes(ctx, f, needs&cluster.FreshHashes != 0)
+			survey.hashed(overview.At, f.Hashes)
+		})
 	}
 	f.Flags = runningFlags(bounded, c, overview)
 	if f.Node != nil {

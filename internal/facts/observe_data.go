@@ -14,7 +14,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/objects"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -120,44 +119,6 @@ func startedAnew(ctx context.Context, client *etcd.Client, prefix string, founde
 		return false, err
 	}
 	return lacks(ctx, client, prefix+"/configmaps/kube-system/kubeadm-config", prefix+"/clusterrolebindings/kubeadm:")
-}
-
-// littleData is the most that a member hashes unasked. It commits nothing meanwhile, so that must take less than a heartbeat.
-const littleData = 16 << 20
-
-// hashesAreCheap reports whether all voters work and have little data. etcd's check at the start passes if no peer has a
-// hash for the member's revision, as after any compaction that the member has missed.
-func (o Observer) hashesAreCheap(f *cluster.Observation) bool {
-	voters := f.Voters()
-	return len(voters) > 1 && !f.Disagree && !slices.ContainsFunc(voters, func(view etcd.MemberView) bool {
-		m := memberOf(o.Cluster, view)
-		return !view.Healthy || view.Agreement != etcd.Agrees || view.Status.DBSizeInUse > littleData || m == nil || m.Client == nil
-	})
-}
-
-// hashes asks all voters at once. They have little data, or the alarm CORRUPT, with which etcd takes no writes anyway.
-func (o Observer) hashes(ctx context.Context, voters []etcd.MemberView) map[string]cluster.Fact[etcd.Hash] {
-	all, limit := map[string]cluster.Fact[etcd.Hash]{}, 2*o.Timeout
-	if o.Deep {
-		limit = max(limit, time.Minute)
-	}
-	var sources []etcd.Source
-	for _, view := range voters {
-		switch m := memberOf(o.Cluster, view); {
-		case m == nil || view.Status == nil:
-		case m.Client == nil:
-			all[m.Name] = cluster.Unknown[etcd.Hash]("a client certificate is needed")
-		default:
-			sources = append(sources, m.Source)
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	_, answers := hashes.Ask(ctx, sources, len(sources), limit)
-	for _, answer := range answers {
-		all[answer.Member] = cluster.Read(answer.Hash, answer.Err)
-	}
-	return all
 }
 
 const (

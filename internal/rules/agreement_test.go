@@ -26,7 +26,7 @@ func complications() map[string]complication {
 		"empty":       {func(f *facts) { f.Empty.Value = true }, ChangeMembers | Compact},
 		"maybe empty": {func(f *facts) { f.Empty.Reason = cluster.Late }, ChangeMembers},
 		"forced":      {func(f *facts) { f.Flags = of("node1", map[string]string{"force-new-cluster": "true"}) }, Restart | Defragment},
-		"outvoted":    {func(f *facts) { f.Members[1].Agreement = etcd.Outvoted }, Defragment | Compact},
+		"outvoted":    {func(f *facts) { f.Members[1].Agreement = etcd.Outvoted }, ChangeMembers | Defragment | Compact},
 		"outsider":    {func(f *facts) { f.ControlPlane.Value = append(f.ControlPlane.Value, cluster.ControlNode{Name: "b"}) }, 0},
 		"split": {func(f *facts) {
 			f.Disagree, f.Members[1].Status = true, &etcd.Status{ClusterID: 8, MemberID: 2, Leader: 2}
@@ -77,7 +77,7 @@ func (f *facts) at(id distro.ID, access advice.Access) facts {
 // guarded has the commands of each operation, as the user reads them.
 var guarded = map[string]Operation{
 	"member add": ChangeMembers, "member remove": ChangeMembers, "member replace": ChangeMembers, "alarm disarm --disarm-corrupt": DisarmCorrupt,
-	"tune --apply": Restart, "defrag": Defragment, "defrag --compact": Compact, "compact": Compact,
+	"member promote": Promote, "tune --apply": Restart, "defrag": Defragment, "defrag --compact": Compact, "compact": Compact,
 }
 
 func TestEveryFixIsOneStepThatNothingBlocks(t *testing.T) {
@@ -92,8 +92,12 @@ func TestEveryFixIsOneStepThatNothingBlocks(t *testing.T) {
 			text := fmt.Sprint(found.ways())
 			has := func(words string) bool { return strings.Contains(text, words) }
 			for _, other := range all.Blocking(^0) {
+				rest := text
+				for _, odd := range other.odd { // it may go
+					rest = strings.NewReplacer("member replace "+odd.Name, "", "member remove "+odd.Name, "").Replace(rest)
+				}
 				for line, op := range guarded {
-					if other.blocks&op != 0 && other.Rule() != found.Rule() && has("kubectl etcd "+line) {
+					if other.blocks&op != 0 && other.Rule() != found.Rule() && strings.Contains(rest, "kubectl etcd "+line) {
 						t.Errorf("%s: %s blocks %s", name, other.Rule(), text)
 					}
 				}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -76,52 +75,6 @@ func (f facts) served() (revision int64) {
 	return revision
 }
 
-// byHash groups the voters by the hash of their data, the largest group first. It leaves out those without a hash, and
-// returns nothing if the hashes can't be compared.
-func (f facts) byHash() (groups [][]etcd.MemberView) {
-	for _, m := range f.Voters() {
-		hash, asked := f.Hashes[m.Source]
-		if !asked || !hash.Known() {
-			continue
-		}
-		if len(groups) > 0 && !f.hashedAlike(m, groups[0][0]) {
-			return nil
-		}
-		at := slices.IndexFunc(groups, func(group []etcd.MemberView) bool { return f.Hashes[group[0].Source].Value.Hash == hash.Value.Hash })
-		if at < 0 {
-			at, groups = len(groups), append(groups, nil)
-		}
-		groups[at] = append(groups[at], m)
-	}
-	slices.SortStableFunc(groups, func(a, b []etcd.MemberView) int { return len(b) - len(a) })
-	return groups
-}
-
-// hashedAlike reports whether two hashes cover the same records. Minor versions may hash them in different ways.
-func (f facts) hashedAlike(a, b etcd.MemberView) bool {
-	x, y := f.Hashes[a.Source].Value, f.Hashes[b.Source].Value
-	sameWay := x.Hash == y.Hash || minorVersion.FindString(a.Status.Version) == minorVersion.FindString(b.Status.Version)
-	return x.HashRevision == y.HashRevision && x.CompactRevision == y.CompactRevision && sameWay
-}
-
-var minorVersion = regexp.MustCompile(`^\d+\.\d+`)
-
-// differentData names the member for which the alarm CORRUPT has to stay. etcd may have raised it for another one.
-func (f facts) differentData() []Finding {
-	groups := f.byHash()
-	if len(groups) < 2 {
-		return f.differentRevisions()
-	}
-	odd := groups[len(groups)-1][0]
-	text := odd.Name + " has other data than the majority"
-	if len(groups[0]) < f.Verdict.Quorum {
-		odd.Agreement, text = etcd.Disputed, etcd.Disputed.Err().Error()
-	}
-	found := newFinding(etcd.AtRisk, etcd.LevelCritical, text, advice.Worded(odd.Repair()))
-	found.blocks, found.explains = DisarmCorrupt|Defragment|Compact, []string{"H20", "H40", "H48"}
-	return []Finding{found}
-}
-
 // outvoted explains another member list by other data. A wiped founder comes back with its old ID, and a history of its own.
 // It is stopped first, because no member is replaced while the lists differ.
 func (f facts) outvoted() (cause, bool) {
@@ -133,22 +86,10 @@ func (f facts) outvoted() (cause, bool) {
 	return cause{fix: f.rejoin(odd[0], sound[0]), explains: append([]string{"H07"}, memberChecks...)}, true
 }
 
-// differentRevisions only blocks, because etcd's own verdict reports such a member. A defragmentation could make it the
-// leader, and a compaction deletes the history that shows which writes differ.
-func (f facts) differentRevisions() []Finding {
-	odd := those(f.Members, func(m etcd.MemberView) bool { return m.Agreement != etcd.Agrees })
-	if len(odd) == 0 {
-		return nil
-	}
-	found := newFinding(etcd.AtRisk, etcd.LevelOK, "the data of "+odd[0].Name+" differs from that of other members", advice.Worded(odd[0].Repair()))
-	found.blocks = Defragment | Compact
-	return []Finding{found}
-}
-
 // leftoverAlarm fits once the data was repaired. etcd never clears CORRUPT by itself.
 func (f facts) leftoverAlarm() (cause, bool) {
-	groups, voters := f.byHash(), f.Voters()
-	disproved := len(groups) == 1 && len(groups[0]) == len(voters) && !slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool {
+	voters := f.Voters()
+	disproved := len(voters) > 0 && f.Votes()[voters[0].Source].Same == len(voters) && !slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool {
 		compared := len(voters) > 1 && m.Member != nil && !m.Member.Learner
 		return m.Agreement != etcd.Agrees || slices.Contains(m.Alarms, "CORRUPT") && !compared
 	})

@@ -27,6 +27,8 @@ type Finding struct {
 	diagnosed bool          // its fix is for a cause, and not only for etcd's state
 	needsData bool          // it leads to new data, perhaps after a repair of the node
 	rule      rule
+
+	odd []etcd.MemberView // the members that have other data than the majority
 }
 
 func newFinding(state etcd.State, level etcd.Level, text string, fix advice.Action) Finding {
@@ -75,6 +77,8 @@ const (
 	Restart
 	Defragment
 	Compact
+	Promote
+	MoveLeader // nothing blocks it, but it needs to know the odd members
 )
 
 // operationOf returns what one of our commands does, or 0 if nothing blocks that.
@@ -90,6 +94,8 @@ func operationOf(c command.Command) Operation {
 	case len(c.Args) == 1:
 	case c.Args[0] == "member" && slices.Contains([]string{"add", "remove", "replace"}, c.Args[1]):
 		return ChangeMembers
+	case c.Args[0] == "member" && c.Args[1] == "promote":
+		return Promote
 	case c.Args[0] == "alarm" && slices.Contains(c.Args, "--disarm-corrupt"):
 		return DisarmCorrupt
 	case c.Args[0] == "tune" && slices.Contains(c.Args, "--apply"):
@@ -135,8 +141,10 @@ func (f *Finding) allow(op Operation) { f.blocks, f.warns = f.blocks&^op, f.warn
 func (all Findings) obstacle(fix command.Text) (Finding, bool) {
 	for value := range fix.Commands() {
 		c, _ := value.(command.Command) // any other has no operation
-		if blocking := all.Blocking(operationOf(c)); len(blocking) > 0 {
-			return blocking[0], true
+		for _, blocking := range all.Blocking(operationOf(c)) {
+			if !blocking.advises(c) {
+				return blocking, true
+			}
 		}
 	}
 	return Finding{}, false

@@ -69,7 +69,7 @@ type Notice struct {
 	// OtherWriter is set with Start, Base, Segment and Idle, if a restored copy and its original both write to the
 	// archive. It says which of them this is.
 	OtherWriter string
-	// KeepAll is set with Base if AfterBase must not prune: the cluster is a restored copy, or may turn out to be one.
+	// KeepAll is set with Base if AfterBase must not prune: the base is doubtful, or the cluster is or may be a restored copy.
 	KeepAll bool
 }
 
@@ -87,6 +87,7 @@ type BaseNotice struct {
 	Info     store.Info        `json:"info"`
 	Timeline store.TimelineID  `json:"timeline"`
 	Warnings []warning.Warning `json:"warnings,omitempty"`
+	Doubtful bool              `json:"doubtful,omitempty"` // as in Report
 }
 
 // StartNotice reports where in the archive Follow starts to capture, or starts again.

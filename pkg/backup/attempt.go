@@ -25,6 +25,7 @@ const (
 type attempt struct {
 	candidate candidate
 	options   Options
+	confirmed bool // another member has the same hash
 }
 
 // stream copies the member's snapshot to the writer that to returns, and verifies its checksum. The
@@ -32,10 +33,10 @@ type attempt struct {
 // stream returns.
 func (a *attempt) stream(ctx context.Context, to func(context.Context) io.Writer) (*Report, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	a.catchUp(ctx)
+	doubts := a.doubts(ctx)
 	meter := &meter{attempt: a, w: &throttled{ctx, to(ctx), limiter(a.options.Rate)}, began: time.Now()}
 	meter.received.Store(meter.began.UnixNano())
-	for _, w := range a.candidate.warnings {
+	for _, w := range doubts {
 		meter.report(Event{Note: warning.AdvisoryLine("%s", w)})
 	}
 	guard := a.newGuard(ctx, meter)
@@ -47,28 +48,14 @@ func (a *attempt) stream(ctx context.Context, to func(context.Context) io.Writer
 	defer guarding.Wait()
 	defer cancel(nil)
 
-	report, err := a.copy(ctx, meter)
+	report, err := a.copy(ctx, meter, doubts)
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(cause, context.Canceled) {
 		return nil, cause // the guard's reason, or the caller's deadline
 	}
 	return report, err
 }
 
-// catchUp waits until the member has applied every write that the cluster has acknowledged. A snapshot has only what
-// its member has applied, and a linearizable read waits for the rest.
-func (a *attempt) catchUp(ctx context.Context) {
-	if a.candidate.withoutQuorum {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, a.options.Timeout)
-	defer cancel()
-	if err := a.candidate.Client.Health(ctx); err != nil && len(a.candidate.warnings) == 0 {
-		a.candidate.warnings = []warning.Warning{warning.Advisory("the latest writes may be missing, because %s could not confirm that it has them (%v); "+
-			"to get them, back up another member with --from", a.candidate.Name, err)}
-	}
-}
-
-func (a *attempt) copy(ctx context.Context, meter *meter) (*Report, error) {
+func (a *attempt) copy(ctx context.Context, meter *meter, doubts []warning.Warning) (*Report, error) {
 	meter.report(Event{})
 	stream, err := a.candidate.Client.Snapshot(ctx)
 	if err != nil {
@@ -93,8 +80,8 @@ func (a *attempt) copy(ctx context.Context, meter *meter) (*Report, error) {
 		Started:       meter.began.UTC(),
 		Duration:      took,
 		WithoutQuorum: a.candidate.withoutQuorum,
-		Doubtful:      len(a.candidate.warnings) > 0,
-		Warnings:      append(a.candidate.warnings, a.expiring()...),
+		Doubtful:      len(doubts) > 0,
+		Warnings:      append(doubts, a.expiring()...),
 	}, nil
 }
 

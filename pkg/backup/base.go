@@ -51,7 +51,7 @@ func (b *base) take(ctx context.Context) (*BaseNotice, error) {
 	if err != nil {
 		return nil, err
 	}
-	notice.Warnings = report.Warnings
+	notice.Warnings, notice.Doubtful = report.Warnings, report.Doubtful
 	return notice, nil
 }
 
@@ -95,7 +95,7 @@ func (b *base) tryMember(ctx context.Context, a *attempt, notice **BaseNotice) (
 	if err != nil {
 		return nil, fmt.Errorf("look into the base: %w", err)
 	}
-	report.Warnings = append(report.Warnings, a.formerMembers(ctx, contents.File.Members)...)
+	a.inspect(ctx, report, contents.File)
 	info := b.info(report, contents)
 	info.StoredSize, info.StoredSHA256 = size, sum
 	if info.Last < mark.Revision {

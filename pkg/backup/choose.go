@@ -10,7 +10,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -29,10 +28,10 @@ var errLearner = errors.New("it is a learner, which gives no snapshot")
 type candidate struct {
 	etcd.Source
 	status etcd.Status
-	// Both describe the member when it was chosen; status is refreshed later.
+	// These describe the member when it was chosen; status is refreshed later.
 	withoutQuorum bool
 	agreement     etcd.Agreement
-	warnings      []warning.Warning // reasons to doubt its snapshot
+	lag           uint64 // raft entries
 }
 
 // choose returns the members that can give a snapshot, best first, and why the others can't.
@@ -73,7 +72,7 @@ func choose(ctx context.Context, sources []etcd.Source, options Options) (candid
 	highest := highestIndex(candidates)
 	for i := range candidates {
 		candidates[i].withoutQuorum = candidates[i].leaderless()
-		candidates[i].warnings = candidates[i].warn(highest)
+		candidates[i].lag = highest - min(highest, candidates[i].status.RaftApplied)
 	}
 	return candidates, failures, nil
 }
@@ -188,48 +187,9 @@ func highestIndex(candidates []candidate) (highest uint64) {
 	return highest
 }
 
-// warn returns what a snapshot of this member may lack. The snapshot is taken anyway: no better
-// member is left.
-func (c candidate) warn(highest uint64) (warnings []warning.Warning) {
-	switch {
-	case c.agreement == etcd.Outvoted:
-		warnings = append(warnings, warning.Advisory("%s has other data than the majority; to back up theirs, leave out --from", c.Name))
-	case c.agreement == etcd.Disputed:
-		warnings = append(warnings, warning.Advisory("the members have different data, and no majority agrees, so %s's may be wrong; back up every member, "+
-			"one after the other, with --from", c.Name))
-	case c.hasCorruptAlarm(c.status.MemberID):
-		warnings = append(warnings, warning.Advisory("%s has the alarm CORRUPT: its data differs from the other members'; back up another member, too, "+
-			"with --from", c.Name))
-	case c.hasCorruptAlarm(0):
-		warnings = append(warnings, warning.Advisory("the cluster has the alarm CORRUPT: its members' data differ, and %s's may be wrong; back up every member, "+
-			"one after the other, with --from", c.Name))
-	}
-	if c.leaderless() {
-		warnings = append(warnings, c.leaderlessWarnings()...)
-	}
-	if c.behind(highest) {
-		warnings = append(warnings, warning.Advisory("%s is %d raft entries behind: the latest writes are missing; to get them, "+
-			"back up another member with --from", c.Name, highest-c.status.RaftApplied))
-	}
-	return warnings
-}
-
 // leaderless reports whether the member has lost its quorum. A leader that loses its quorum steps down within an
 // election timeout (raft, CheckQuorum).
 func (c candidate) leaderless() bool { return c.status.Leader == 0 }
-
-// leaderlessWarnings explains what a snapshot of a member without a quorum contains. A member
-// applies only what a quorum has committed (raft, section 5.3), and streams what it applied. So
-// everything in the snapshot was committed, but later writes may be missing.
-func (c candidate) leaderlessWarnings() []warning.Warning {
-	return []warning.Warning{
-		warning.Advisory("%s knows no leader: this is the state that it had applied by itself, up to revision %d", c.Name, c.status.Revision),
-		warning.Advisory("all of it was committed by a quorum once, though perhaps never acknowledged to the client that wrote it"),
-		warning.Advisory("later writes that the other members acknowledged may be missing, and this member can't detect that: " +
-			"before you restore it, see if another member, or its data directory, has a higher revision; if the others still have a quorum, " +
-			"this snapshot is out of date"),
-	}
-}
 
 // disputedRevision returns 0 unless no majority agrees.
 func (c candidate) disputedRevision() int64 {

@@ -38,7 +38,7 @@ func saveEncrypted(ctx context.Context, a *attempt, target *durable.File) (*Repo
 	if err != nil {
 		return nil, fmt.Errorf("inspect snapshot: %w", err)
 	}
-	report.Contents, report.Warnings = &base.Contents, append(report.Warnings, a.formerMembers(ctx, base.File.Members)...)
+	a.inspect(ctx, report, base.File)
 	return report, nil
 }
 

@@ -53,7 +53,7 @@ func (f Failure) Unwrap() error { return f.Err }
 // Options configures a snapshot.
 type Options struct {
 	Path string // the file to write; it must not exist, unless Overwrite is set
-	// Overwrite replaces an existing file once the new one is complete.
+	// Overwrite replaces an existing file once the new one is complete, unless that is doubtful.
 	Overwrite bool
 	// Recipients are the public keys that SaveFile and WriteTo encrypt for, with age. No plain text is then written, and
 	// the Report has the size and the SHA-256 of the encrypted bytes.
@@ -103,7 +103,7 @@ type Report struct {
 	Tries         int            `json:"tries"`
 	// WithoutQuorum means that the member knew no leader. Warnings explains the consequences.
 	WithoutQuorum bool `json:"withoutQuorum,omitempty"`
-	// Doubtful means that the member is CORRUPT, outvoted, leaderless or behind, or could not confirm that it is not.
+	// Doubtful means that the snapshot may lack data, or have wrong data. It must replace and delete nothing.
 	Doubtful bool `json:"doubtful,omitempty"`
 	// Warnings are reasons to doubt the snapshot: its member is CORRUPT, leaderless or behind, or
 	// another member failed.
@@ -130,10 +130,9 @@ func SaveFile(ctx context.Context, sources []etcd.Source, options Options) (*Rep
 	if err != nil {
 		return nil, err
 	}
-	if err := target.Commit(); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrWrite, err)
+	if err := publish(target, report, options.Path); err != nil {
+		return nil, err
 	}
-	report.Path = options.Path
 	return report, nil
 }
 
@@ -155,7 +154,7 @@ func saveOnce(ctx context.Context, a *attempt, target *durable.File) (*Report, e
 	if err != nil {
 		return nil, fmt.Errorf("inspect snapshot: %w", err)
 	}
-	report.Contents, report.Warnings = &file.Contents, append(report.Warnings, a.formerMembers(ctx, file.Members)...)
+	a.inspect(ctx, report, file)
 	return report, nil
 }
 
@@ -192,10 +191,23 @@ func run(ctx context.Context, sources []etcd.Source, options Options, try func(c
 		return nil, err
 	}
 	failures = slices.Concat(options.Unreached, failures)
+	if options.From == "" { // those that have not answered are not waited for again
+		sources = nil
+		for _, c := range candidates {
+			sources = append(sources, c.Source)
+		}
+	}
+	tries := 0
 	for i, candidate := range candidates {
-		report, err := try(ctx, &attempt{candidate: candidate, options: options})
+		a := &attempt{candidate: candidate, options: options}
+		if err := a.confirm(ctx, sources); err != nil {
+			failures = append(failures, Failure{candidate.Name, err})
+			continue
+		}
+		tries++
+		report, err := try(ctx, a)
 		if err == nil {
-			report.Tries = i + 1
+			report.Tries = tries
 			for _, f := range failures {
 				report.Warnings = append(report.Warnings, warning.Advisory("%s gave no snapshot: %s", f.Member, etcd.Shorten(f.Err)))
 			}

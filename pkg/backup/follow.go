@@ -313,7 +313,7 @@ func (s *session) afterBase(ctx context.Context, notice *BaseNotice) {
 	if unknown != nil && ctx.Err() == nil {
 		s.notify(Notice{Warning: warning.Advisory("look for other writers: %s", unknown.Error())})
 	}
-	s.notify(Notice{Base: notice, KeepAll: s.knownCompany().keepAll || unknown != nil})
+	s.notify(Notice{Base: notice, KeepAll: notice.Doubtful || s.knownCompany().keepAll || unknown != nil})
 	if s.options.AfterBase != nil {
 		if err := s.options.AfterBase(ctx); err != nil {
 			s.notify(Notice{Err: fmt.Errorf("after the base: %w", err)})

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/url"
+	"sync"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -97,7 +98,12 @@ type Cluster struct {
 	Kubernetes       *Kubernetes            // nil unless it was found in Kubernetes
 	Node             *discover.LocalCluster // nil unless it was found on a node's disk
 	Notes            []string               // what could not be read, and why
+	// WritesBack means that what is read from a member's history gets into the cluster again. [Cluster.CheckMember] then
+	// compares all of it at any size, and needs a majority.
+	WritesBack bool
 
+	comparing   sync.Mutex
+	compared    map[comparison]etcd.Agreement
 	refused     refusals
 	others      *others // nil unless it was opened by Endpoints
 	closeRelays []func() error

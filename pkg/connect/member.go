@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -142,16 +143,53 @@ func (c *Cluster) Reader(ctx context.Context, timeout time.Duration) *etcd.Clien
 }
 
 // CheckMember returns an error if Members[i] should not be read: it doesn't answer, or most others have different data.
-// If no majority agrees, there is only a notice.
+// If no majority agrees, there is only a notice, unless WritesBack is set.
 func (c *Cluster) CheckMember(ctx context.Context, i int, timeout time.Duration) error {
 	agreement, err := etcd.Check(ctx, c.Sources(), i, timeout)
-	if agreement == etcd.Outvoted {
-		return etcd.ErrOutvoted
+	if err != nil {
+		return err
+	}
+	if agreement == etcd.Agrees {
+		agreement = c.compareHashes(ctx, i, timeout)
+	}
+	if agreement == etcd.Outvoted || c.WritesBack {
+		return agreement.Err()
 	}
 	if agreement == etcd.Disputed && c.notice != nil {
 		c.notice(warning.AdvisoryLine("the members have different data, and no majority agrees; this reads %s", c.Members[i].Name))
 	}
-	return err
+	return nil
+}
+
+// comparison is a member's hash, compared to some depth.
+type comparison struct {
+	member string
+	depth  hashes.Depth
+}
+
+// compareHashes compares each member once in a command, because they read their databases for that.
+func (c *Cluster) compareHashes(ctx context.Context, i int, timeout time.Duration) etcd.Agreement {
+	key := comparison{c.Members[i].Name, hashes.Cheap}
+	if c.WritesBack {
+		key.depth = hashes.History
+	}
+	c.comparing.Lock()
+	defer c.comparing.Unlock()
+	if agreement, known := c.compared[key]; known {
+		return agreement
+	}
+	verdict := hashes.Confirm(ctx, c.Sources(), i, key.depth, timeout)
+	if ctx.Err() != nil {
+		return verdict.Agreement
+	}
+	if verdict.Unknown != nil && c.WritesBack && c.notice != nil {
+		c.notice("note: the data of " + key.member + " was not compared with the others': " + etcd.Shorten(verdict.Unknown))
+	}
+	if c.compared == nil {
+		c.compared = map[comparison]etcd.Agreement{}
+	}
+	c.compared[key] = verdict.Agreement
+	return verdict.Agreement
 }
 
 // PeerCertificates returns the certificates that a member presents to its peers. This is not possible

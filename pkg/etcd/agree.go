@@ -13,8 +13,8 @@ import (
 // ErrOutvoted means that a member has other data than most others.
 var ErrOutvoted = errors.New("it has other data than the majority")
 
-// Agreement says whether a member's revision fits those of the others. Members with equal revisions may still differ:
-// only their hashes show that.
+// Agreement says whether a member's data fits that of the others. This file finds lost and additional writes, by revisions.
+// Members with equal revisions may still differ, which package internal/etcd/hashes finds.
 type Agreement string
 
 // The agreements.

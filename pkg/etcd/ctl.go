@@ -37,6 +37,32 @@ func (c *Ctl) Status(ctx context.Context) (Status, error) {
 	return answers[0].Status.status(time.Now()), nil
 }
 
+// HashKV runs `endpoint hashkv -w json`. See [Client.HashKV].
+func (c *Ctl) HashKV(ctx context.Context, revision int64) (Hash, error) {
+	var answers []struct {
+		HashKV *struct {
+			Header struct {
+				MemberID ctlNumber `json:"member_id"`
+				Revision int64     `json:"revision"`
+			} `json:"header"`
+			Hash            uint32 `json:"hash"`
+			CompactRevision int64  `json:"compact_revision"`
+			HashRevision    int64  `json:"hash_revision"`
+		}
+	}
+	if err := c.read(ctx, &answers, "endpoint", "hashkv", "--rev="+strconv.FormatInt(revision, 10)); err != nil {
+		if strings.Contains(err.Error(), rpctypes.ErrCompacted.Error()) {
+			err = rpctypes.ErrCompacted
+		}
+		return Hash{}, err
+	}
+	if len(answers) != 1 || answers[0].HashKV == nil {
+		return Hash{}, errors.New("etcdctl endpoint hashkv: no answer")
+	}
+	h := answers[0].HashKV
+	return Hash{MemberID: ID(h.Header.MemberID), Hash: h.Hash, HashRevision: h.HashRevision, CompactRevision: h.CompactRevision, Revision: h.Header.Revision}, nil
+}
+
 // Members runs `member list -w json`, with a serializable read if etcdctl supports that (since 3.6).
 func (c *Ctl) Members(ctx context.Context) ([]Member, error) {
 	var answer struct{ Members []ctlMember }

@@ -109,7 +109,7 @@ func (c *Client) Alarms(ctx context.Context) ([]Alarm, error) {
 func (c *Client) HashKV(ctx context.Context, revision int64) (Hash, error) {
 	r, err := c.maintenance().HashKV(ctx, &pb.HashKVRequest{Revision: revision})
 	if err != nil {
-		return Hash{}, fmt.Errorf("hash at revision %d: %w", revision, err)
+		return Hash{}, fmt.Errorf("hash at revision %d: %w", revision, rpctypes.Error(err))
 	}
 	return Hash{
 		MemberID:        ID(r.GetHeader().GetMemberId()),

@@ -19,7 +19,7 @@ func integrityChecks() []Check {
 	return []Check{
 		{
 			ID: "H40", Title: "same data", Category: Integrity, judge: judgeHashes,
-			Measures: "revisions against applied indexes; with --deep, which reads every key, also HashKV of the voters at one revision, of those with the same compact revision",
+			Measures: "revisions against applied indexes, and HashKV of the voters; above 16 MiB, that of the last compaction, unless --deep lets them read every key",
 			Source:   "server/v3 etcdserver corrupt.go; hashes of different minors differ (etcd #18274)",
 			Remedy: command.Textf("replace the member that differs from the others: %s",
 				command.New(command.Cluster, "member", "replace", "NAME", "--overrule", "running")),
@@ -142,8 +142,27 @@ func judgeRevisions(f *Facts, o *outcome) (differ bool) {
 	return differ
 }
 
+// judgeObservedHashes reports whether the hashes that status compares show that the members differ.
+func judgeObservedHashes(f *Facts, o *outcome) (differ bool) {
+	if f.Observation == nil {
+		return false
+	}
+	odd := f.Observation.OddHashes()
+	for _, m := range odd {
+		if m.Agreement == etcd.Disputed {
+			o.critical("%v", m.Agreement.Err())
+			break
+		}
+		o.critical("the members have different data: %s has another hash than the majority", m.Name)
+	}
+	if len(odd) > 0 {
+		o.fix("%s", odd[0].Repair())
+	}
+	return len(odd) > 0
+}
+
 func judgeHashes(f *Facts, _ Limits, o *outcome) {
-	if judgeRevisions(f, o) {
+	if judgeRevisions(f, o) || !f.Deep && judgeObservedHashes(f, o) {
 		return
 	}
 	if !f.Deep {

@@ -145,6 +145,8 @@ func PlanMove(overview etcd.Overview, to *etcd.MemberView) MemberPlan {
 		p.moveAway(p.leader)
 	case to.ID() == p.plan.Leader:
 		// already the leader: nothing to do
+	case to.Agreement == etcd.Outvoted:
+		p.refuse(to.Repair(), "%s can't lead: it has other data than most members", listName(*to))
 	case !fitToLead(*to):
 		p.refuse(seeHealth, "%s can't lead: it is not a healthy voter that has caught up%s", listName(*to), because(*to))
 	default:
@@ -284,9 +286,6 @@ func (p *memberPlanner) steady() {
 	if len(alarmsOf(p.overview, Corrupt)) > 0 {
 		p.warn("the alarm CORRUPT is active: a member has different data, and a new one copies the leader's; find the damaged one first: %s",
 			command.New(command.Cluster, "health", "--check", "H40", "--deep"))
-	}
-	if p.leader.Agreement != etcd.Agrees {
-		p.warn("the leader %s has other data than most members, and a new member copies the leader's; see which is wrong: %s", listName(p.leader), statusCommand)
 	}
 	if len(alarmsOf(p.overview, NoSpace)) > 0 {
 		p.warn("etcd is full (NOSPACE) and accepts no writes; once all members are healthy, make room: %s", roomCommand(p.overview))

@@ -127,7 +127,7 @@ func saveTheLast(t *testing.T, n *cluster.Node) {
 	t.Cleanup(func() { _ = os.Remove(n.Path(file)) })
 	eventuallyAlone(t, n)
 	got := pluginOnNode(t, n, "backup", "--on-node", "-f", file, "-o", "json", "--timeout", "3s")
-	got.wantExit(t, 0)
+	got.wantExit(t, 1) // it is saved, but doubtful
 	got.wantStderr(t, "warning: node0 knows no leader", "committed by a quorum once", "may be missing")
 	var report struct {
 		backupReport

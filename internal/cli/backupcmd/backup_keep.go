@@ -26,9 +26,11 @@ type pruned struct {
 	err       error
 }
 
+const mayLackData = "this snapshot may lack data that the older ones have"
+
 // skip records why the rules were not applied.
 func (p *pruned) skip(format string, values ...any) {
-	p.warnings = append(p.warnings, warning.Advisory("the --keep rules were not applied, because %s", fmt.Sprintf(format, values...)))
+	p.warnings = append(p.warnings, warning.Shortfall("the --keep rules were not applied, because %s", fmt.Sprintf(format, values...)))
 }
 
 // finishPruning returns the warnings for the verdict on a backup. It prints them too, because a job's standard output is
@@ -52,7 +54,7 @@ func (o *Options) finishPruning(p *pruned) (warnings []warning.Warning, err erro
 			cause = cli.WithHints(cause, hinted.Hints...)
 		}
 	}
-	return append(p.warnings, warning.Advisory("not all old backups were deleted")), fmt.Errorf("the backup is saved, but old ones can't be deleted: %w", cause)
+	return append(p.warnings, warning.Shortfall("not all old backups were deleted")), fmt.Errorf("the backup is saved, but old ones can't be deleted: %w", cause)
 }
 
 // pruneFiles applies the rules after a snapshot. id is the etcd that its name says, unless unknown is set.
@@ -67,7 +69,7 @@ func (o *Options) pruneFiles(report *backup.Report, id backup.Identity, unknown 
 	case unknown != nil:
 		p.skip("it is not known which cluster this is: %s", etcd.Shorten(unknown))
 	case report.Doubtful || report.ClusterID != id.ClusterID || report.Contents.Revision < id.Revision:
-		p.skip("this snapshot may lack data that the older ones have")
+		p.skip(mayLackData)
 		report.Path, p.err = series.SetAside(report.Path)
 	default:
 		result, err := series.Prune(report.Path, o.Keep.Rules)
@@ -98,14 +100,19 @@ func (o *Options) pruneAfterBase(options *backup.ArchiveOptions) *pruned {
 		return nil
 	}
 	p := &pruned{Deleted: []string{}, inArchive: true}
-	show, keepAll := options.OnNotice, false
+	show, keepAll, doubtful := options.OnNotice, false, false
 	options.OnNotice = func(n backup.Notice) {
-		keepAll = keepAll || n.KeepAll
+		keepAll, doubtful = keepAll || n.KeepAll, doubtful || n.Base != nil && n.Base.Doubtful
 		show(n)
 	}
 	options.AfterBase = func(ctx context.Context) error {
-		if keepAll {
-			p.skip("this cluster was restored in the last hour, or may be a restored copy")
+		if doubtful {
+			p.skip(mayLackData)
+			return nil
+		}
+		if keepAll { // the rules themselves say so
+			p.warnings = append(p.warnings,
+				warning.Advisory("the --keep rules were not applied, because this cluster was restored in the last hour, or may be a restored copy"))
 			return nil
 		}
 		p.err = withDamageHint(o.Keep.apply(ctx, options.Archive.Own(), o.Now(), func(t *store.Pruning) {

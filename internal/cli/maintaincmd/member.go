@@ -121,6 +121,9 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 		return err
 	}
 	o.AskOthers = true // the plan depends on every member
+	if o.wish != nil && o.wish.goes {
+		o.guard.Removes([]string{o.wish.old}, o.wish.new != nil)
+	}
 	c, err := o.ConnectToChange(ctx, o.UpkeepFlags, "change the members of", o.ownersWay)
 	if err != nil {
 		return o.unasked(ctx, err)
@@ -154,7 +157,7 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 			done.list = append(done.list, *view.Member)
 		}
 	}
-	if done.Plan, err = plan(overview); err != nil {
+	if done.Plan, err = plan(o.guard.Marked(overview)); err != nil {
 		return err
 	}
 	if len(blocked) > 0 { // the plan's own advice takes the data for sound

@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 )
@@ -33,6 +34,7 @@ func newMemberMoveCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	o.addFlags(c.Flags())
+	o.guard.Watch(rules.MoveLeader)
 	s.Declare(c, cli.ConsentFlags, cli.Connecting("", nil)...)
 	return c
 }

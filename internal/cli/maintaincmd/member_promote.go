@@ -7,6 +7,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 )
 
@@ -37,6 +38,7 @@ func newMemberPromoteCommand(s *cli.Session) *cobra.Command {
 	}
 	c.Flags().DurationVar(&o.wait, "wait", 10*time.Minute, "maximum `TIME` for the learner to start and catch up")
 	o.addFlags(c.Flags())
-	s.Declare(c, "wait "+cli.ConsentFlags, cli.Connecting("", nil)...)
+	o.guard.AddFlag(c.Flags(), rules.Promote)
+	s.Declare(c, "wait overrule "+cli.ConsentFlags, cli.Connecting("", nil)...)
 	return c
 }

@@ -64,6 +64,7 @@ func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (er
 	if err != nil {
 		return err
 	}
+	o.guard.Removes(names, true)
 	if err := o.guard.Check(ctx, &o.Target, c, overview); err != nil {
 		return err
 	}
@@ -80,7 +81,7 @@ func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (er
 		o.Warn(warning.Advisory("%v", failed))
 	}
 	done := &replacement{Cluster: c.Name, Namespace: c.Namespace, machines: engine.Machines}
-	done.Plan, err = engine.Plan(ctx, overview)
+	done.Plan, err = engine.Plan(ctx, o.guard.Marked(overview))
 	if err != nil {
 		return err
 	}

@@ -31,6 +31,7 @@ import (
 
 // objectOptions are the options for an object and the time at which to read it.
 type objectOptions struct {
+	writes bool // the command writes what it reads into the cluster
 	cli.Target
 	cli.ArchiveFlags
 	namespace  string
@@ -225,6 +226,7 @@ func (o *objectOptions) withTarget(ctx context.Context, do func(context.Context,
 		return err
 	}
 	defer func() { err = errors.Join(err, cluster.Close()) }()
+	cluster.WritesBack = o.writes && o.file == "" && !o.spec.NamesArchive()
 	target, err := o.resolve(ctx, cluster)
 	if err != nil {
 		return err
@@ -304,7 +306,11 @@ func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (mem
 		t.Log.Info("trying another member", "instead of", m.Name, "because", err)
 		reasons = append(reasons, fmt.Errorf("%s: %s", m.Name, etcd.Shorten(err)))
 	}
-	return nil, cli.Unread(ctx, cluster, t.Timeout, reasons...)
+	err := cli.Unread(ctx, cluster, t.Timeout, reasons...)
+	if errors.Is(err, etcd.Disputed.Err()) {
+		err = cli.WithHint(err, "nothing was changed. Read a backup instead: %s", rerun.Set("--from-file", rerun.File))
+	}
+	return nil, err
 }
 
 // sourceFlags returns the flags with which another command reads the same snapshot or archive.

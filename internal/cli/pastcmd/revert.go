@@ -60,6 +60,7 @@ func NewDiffCommand(s *cli.Session) *cobra.Command {
 // NewRevertCommand builds "kubectl etcd revert".
 func NewRevertCommand(s *cli.Session) *cobra.Command {
 	o := &revertOptions{objectOptions: newObjectOptions(s), change: true}
+	o.writes = true
 	c := o.command(&cobra.Command{
 		Use: "revert TYPE/NAME --at TIME", Short: "Change an object back to its earlier state", Example: revertExample,
 		Long: "Shows what changed in an object since an earlier time, asks, and changes it back through the API server. Then it\nreads the object again. If that is not as it was, or is being deleted, the exit code is 1. Fields that\ncan't change, such as a Service's address, are left out and named.\n\nNothing happens if the object is changed by someone else meanwhile. For deleted objects use undelete.",

@@ -1,9 +1,11 @@
-// Package hashes asks etcd's members for their HashKV at one revision, so that their data can be compared.
+// Package hashes compares the data of etcd's members by their HashKV. [Confirm] judges a member before it is read, and
+// [Vote] decides for it and for status.
 package hashes
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -43,7 +45,6 @@ func Ask(ctx context.Context, members []etcd.Source, atOnce int, limit time.Dura
 				ctx, cancel := context.WithTimeout(ctx, limit)
 				defer cancel()
 				a.Hash, a.Err = hashAt(ctx, member, revision)
-				a.HashRevision = cmp.Or(a.HashRevision, revision) // etcd before 3.6 may not name it
 				return nil
 			})
 		}
@@ -52,22 +53,45 @@ func Ask(ctx context.Context, members []etcd.Source, atOnce int, limit time.Dura
 	return revision, answers
 }
 
-func revisionOf(ctx context.Context, member etcd.Source) (int64, error) {
-	if member.Err != nil {
-		return 0, member.Err
+// hasher is an [etcd.Client] or an [etcd.Ctl].
+type hasher interface {
+	Status(context.Context) (etcd.Status, error)
+	HashKV(ctx context.Context, revision int64) (etcd.Hash, error)
+}
+
+// hasherOf returns nil for a member that can't be reached.
+func hasherOf(member etcd.Source) hasher {
+	if member.Client != nil {
+		return member.Client
 	}
+	h, _ := member.Reader.(hasher)
+	return h
+}
+
+func statusOf(ctx context.Context, member etcd.Source) (etcd.Status, error) {
+	h := hasherOf(member)
+	if member.Err != nil || h == nil {
+		return etcd.Status{}, cmp.Or(member.Err, errors.New("it can't be asked for a hash"))
+	}
+	return h.Status(ctx)
+}
+
+func revisionOf(ctx context.Context, member etcd.Source) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusLimit)
 	defer cancel()
-	status, err := member.Client.Status(ctx)
+	status, err := statusOf(ctx, member)
 	return status.Revision, err
 }
 
-func hashAt(ctx context.Context, member etcd.Source, revision int64) (etcd.Hash, error) {
-	// An idle etcd may be compacted at its latest revision. Asked for that by number, old versions refuse.
+// hashAt lets a member read its database, for the hash at a revision.
+func hashAt(ctx context.Context, member etcd.Source, revision int64) (hash etcd.Hash, err error) {
+	// An idle etcd may be compacted at its latest revision. Asked for that by number, it gives the stored hash, or refuses.
 	if current, _ := revisionOf(ctx, member); current == revision {
-		if hash, err := member.Client.HashKV(ctx, 0); err != nil || hash.Revision == revision {
-			return hash, err
-		}
+		hash, err = hasherOf(member).HashKV(ctx, 0)
 	}
-	return member.Client.HashKV(ctx, revision)
+	if err == nil && hash.Revision != revision {
+		hash, err = hasherOf(member).HashKV(ctx, revision)
+	}
+	hash.HashRevision = cmp.Or(hash.HashRevision, revision) // etcd before 3.6 may not name it
+	return hash, err
 }
