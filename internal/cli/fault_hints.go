@@ -255,6 +255,8 @@ var PlainRules = rules{
 	is(etcd.ErrOutvoted, "see which member differs (with --endpoints, add --all-members): %s", SeeStatus),
 	is(past.ErrNoClock, "replace the time with a revision number, below the current one; this shows the current one: %s", seeRevision),
 	is(registry.ErrEncrypted, "copy the API server's encryption configuration from a control plane node to this machine, and pass it: %s", rerun.Set("--encryption-config", rerun.File)),
+	is(registry.ErrUnknownFormat, "update this program, and delete nothing: a newer Kubernetes may have written the value"),
+	is(registry.ErrDamaged, "choose an earlier moment; see whether etcd has damaged values now: %s", command.New(command.Cluster, "health", "--deep")),
 	is(registry.ErrNoKeys, "copy the file from a control plane node again, and pass the copy: %s", rerun.Set("--encryption-config", rerun.File)),
 	is(recover.ErrUnsupported, "do the steps by hand: %s", recoveryByHand),
 	is(recover.ErrQuorum, "to go back to an earlier state, name a backup: %s", command.New(command.Nothing, "recover", "--on-node", "FILE")),

@@ -20,6 +20,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -51,7 +52,7 @@ var uidField = regexp.MustCompile(`(?:\x2a\x24|"uid":")([0-9a-f]{8}(?:-[0-9a-f]{
 func namespaceOf(kv *mvccpb.KeyValue) namespace {
 	sum := sha256.Sum256(kv.Value)
 	n := namespace{key: string(kv.Key), created: kv.CreateRevision, fingerprint: fmt.Sprintf("%d:%d:%x", kv.CreateRevision, kv.ModRevision, sum[:8])}
-	if field := uidField.FindSubmatch(kv.Value); field != nil {
+	if field := uidField.FindSubmatch(registry.Unpack(kv.Value)); field != nil {
 		n.uid = string(field[1])
 	}
 	return n

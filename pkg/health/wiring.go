@@ -76,9 +76,9 @@ func wiringChecks() []Check {
 		},
 		{
 			ID: "H60", Title: "readable objects", Category: Wiring, judge: judgeReadable,
-			Measures: "with --deep, whether each stored object can be decoded; encrypted ones are only counted",
+			Measures: "with --deep, whether each stored object can be decoded; encrypted ones are only counted, and an unknown format is no damage",
 			Source:   "kubernetes #69579 (one such object makes every list of its resource fail)",
-			Remedy:   command.Textf("take a backup: %s; then remove the value with etcdctl del, and create the object again", backupNow),
+			Remedy:   command.Textf("take a backup: %s; then remove a damaged value with etcdctl del, and create the object again", backupNow),
 		},
 	}
 }

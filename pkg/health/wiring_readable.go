@@ -16,8 +16,10 @@ func judgeReadable(f *Facts, _ Limits, o *outcome) {
 	switch {
 	case !f.Observation.Objects.Known():
 		o.unknown("", f.Observation.Objects.Reason)
+		return
 	case survey.Decoded+survey.Encrypted == 0:
 		o.unknown("", "it has no object of Kubernetes")
+		return
 	case survey.Damaged > 0:
 		for _, key := range survey.DamagedKeys {
 			o.critical("%s can't be decoded, so lists of its resource fail", command.Quote(key))
@@ -26,6 +28,11 @@ func judgeReadable(f *Facts, _ Limits, o *outcome) {
 		o.fix("%s", f.fixForDamaged(survey.DamagedKeys[0]))
 	case survey.Decoded > 0:
 		o.ok("%s can be decoded", etcd.Count(survey.Decoded, "object"))
+	}
+	if survey.Unknown > 0 {
+		o.warn("the format of %s is not known to this program, such as that of %s", etcd.Count(survey.Unknown, "value"), command.Quote(survey.UnknownKeys[0]))
+		o.fixSummary("delete nothing, because a newer Kubernetes may have written it; update this program; "+
+			"if the API server can't read it either, compare the members: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep"))
 	}
 	if survey.Encrypted > 0 {
 		o.unknown(etcd.Count(survey.Encrypted, "object"), "encrypted")

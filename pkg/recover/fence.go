@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
 // fenceLabel is a label that no node has. A pod is fenced while its nodeSelector asks for it.
@@ -67,6 +68,7 @@ func movable(pod *corev1.Pod) bool {
 func unfence(ctx context.Context, client *clientv3.Client, prefix keyPrefix) (done bool, err error) {
 	done = true
 	err = each(ctx, client, prefix.of(podKeys), func(key string, value []byte, revision int64) error {
+		value = registry.Unpack(value)
 		free := setFence(value, false)
 		if len(free) >= len(value) {
 			return nil
@@ -80,7 +82,7 @@ func unfence(ctx context.Context, client *clientv3.Client, prefix keyPrefix) (do
 }
 
 func unwrap(value []byte) (stored runtime.Unknown, ok bool) {
-	message, ok := bytes.CutPrefix(value, []byte(protobufMagic))
+	message, ok := bytes.CutPrefix(registry.Unpack(value), []byte(protobufMagic))
 	ok = ok && stored.Unmarshal(message) == nil
 	return stored, ok
 }

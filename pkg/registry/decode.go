@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -28,32 +29,53 @@ var storedJSON = json.NewSerializerWithOptions(json.DefaultMetaFactory, scheme.S
 // Decode returns a stored object as the API shows it, in the version in which it is stored. Only
 // CustomResourceDefinitions are converted to v1.
 func Decode(value []byte) (*unstructured.Unstructured, error) {
-	object := &unstructured.Unstructured{}
-	switch {
-	case bytes.HasPrefix(value, encryptedPrefix):
-		return nil, ErrEncrypted
-	case bytes.HasPrefix(value, protobufMagic):
-		typed, kind, err := stored.Decode(value, nil, nil)
-		if err != nil {
-			return nil, fmt.Errorf("decode stored object: %w", err)
-		}
-		if object.Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(typed); err != nil {
-			return nil, fmt.Errorf("convert stored %s: %w", kind.Kind, err)
-		}
-		object.SetGroupVersionKind(*kind)
-		showClaims(object.Object)
-	case bytes.HasPrefix(value, cborMagic):
-		if err := direct.Unmarshal(value, &object.Object); err != nil {
-			return nil, fmt.Errorf("decode stored object: %w", err)
-		}
-		convertDefinition(object.Object)
-	default:
-		if err := utiljson.Unmarshal(value, &object.Object); err != nil { // unlike encoding/json, it decodes whole numbers as int64
-			return nil, fmt.Errorf("decode stored object: %w", err)
-		}
-		convertDefinition(object.Object)
+	value, encoding, err := open(value)
+	if err != nil {
+		return nil, err
 	}
+	object := &unstructured.Unstructured{}
+	switch encoding {
+	case inProtobuf:
+		return decodeProtobuf(value)
+	case inCBOR:
+		err = direct.Unmarshal(value, &object.Object)
+	case inJSON:
+		err = utiljson.Unmarshal(value, &object.Object) // unlike encoding/json, it decodes whole numbers as int64
+	}
+	if err != nil {
+		return nil, damaged(err)
+	}
+	convertDefinition(object.Object)
 	return object, nil
+}
+
+func decodeProtobuf(value []byte) (*unstructured.Unstructured, error) {
+	typed, kind, err := stored.Decode(value, nil, nil)
+	if err != nil {
+		return nil, whyUndecodable(value, err)
+	}
+	object := &unstructured.Unstructured{}
+	if object.Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(typed); err != nil {
+		return nil, damaged(err)
+	}
+	object.SetGroupVersionKind(*kind)
+	showClaims(object.Object)
+	return object, nil
+}
+
+// whyUndecodable judges an error about a value in protobuf. We know the rules only of the built-in types, in plain protobuf.
+func whyUndecodable(value []byte, cause error) error {
+	var envelope runtime.Unknown
+	if envelope.Unmarshal(value[len(protobufMagic):]) != nil || envelope.Kind == "" {
+		return damaged(cause)
+	}
+	if !slices.Contains([]string{"", runtime.ContentTypeProtobuf}, envelope.ContentType) || envelope.ContentEncoding != "" {
+		return fmt.Errorf("%w: its content has another encoding", ErrUnknownFormat)
+	}
+	if !scheme.Scheme.Recognizes(envelope.GroupVersionKind()) {
+		return fmt.Errorf("%w: the type %q of %q", ErrUnknownFormat, envelope.Kind, envelope.APIVersion)
+	}
+	return damaged(cause)
 }
 
 // asJSON converts a value in CBOR, and returns any other as it is. Kubernetes' CBOR decoder refuses fields that a Go
@@ -92,10 +114,14 @@ func Recreate(value []byte, at time.Time) ([]byte, error) {
 	})
 }
 
-// Edit changes a stored object of a built-in type.
+// Edit changes a stored object of a built-in type. The result is not compressed.
 func Edit(value []byte, change func(runtime.Object)) ([]byte, error) {
+	value, encoding, err := open(value)
+	if err != nil {
+		return nil, err
+	}
 	serializer := runtime.Serializer(storedJSON)
-	if bytes.HasPrefix(value, protobufMagic) {
+	if encoding == inProtobuf {
 		serializer = stored
 	}
 	object, _, err := serializer.Decode(value, nil, nil)
@@ -112,28 +138,28 @@ func Edit(value []byte, change func(runtime.Object)) ([]byte, error) {
 
 // Metadata returns the metadata of a stored object of any type.
 func Metadata(value []byte) (*metav1.PartialObjectMetadata, error) {
+	value, encoding, err := open(value)
+	if err != nil {
+		return nil, err
+	}
 	object := &metav1.PartialObjectMetadata{}
-	message, isProtobuf := bytes.CutPrefix(value, protobufMagic)
-	switch {
-	case bytes.HasPrefix(value, encryptedPrefix):
-		return nil, ErrEncrypted
-	case !isProtobuf:
+	if encoding != inProtobuf {
 		text, err := asJSON(value)
 		if err != nil {
-			return nil, fmt.Errorf("decode stored metadata: %w", err)
+			return nil, damaged(err)
 		}
 		if err := utiljson.Unmarshal(text, object); err != nil { // unlike encoding/json, it does not accept "Metadata"
-			return nil, fmt.Errorf("decode stored metadata: %w", err)
+			return nil, damaged(err)
 		}
 		return object, nil
 	}
 	var envelope runtime.Unknown
-	if err := envelope.Unmarshal(message); err != nil {
-		return nil, fmt.Errorf("decode stored object: %w", err)
+	if err := envelope.Unmarshal(value[len(protobufMagic):]); err != nil {
+		return nil, damaged(err)
 	}
 	// The metadata is the first field of every type, also of PartialObjectMetadata.
 	if err := object.Unmarshal(envelope.Raw); err != nil {
-		return nil, fmt.Errorf("decode stored metadata of a %s: %w", envelope.Kind, err)
+		return nil, whyUndecodable(value, err)
 	}
 	object.TypeMeta = metav1.TypeMeta{APIVersion: envelope.APIVersion, Kind: envelope.Kind}
 	return object, nil

@@ -26,8 +26,7 @@ var ErrKMS = fmt.Errorf("%w: the keys are in a KMS plugin, not in this file", Er
 // "k8s:enc:aescbc:v1:key1". Different resources can have different keys with the same name.
 type Keys map[string][]decrypter
 
-// decrypter decrypts the value of an etcd key. It returns nil, or something meaningless, if the value was encrypted with
-// another key.
+// decrypter decrypts the value of an etcd key. It returns nil if the value was encrypted with another key.
 type decrypter func(path string, data []byte) []byte
 
 // ParseKeys reads the file of an API server's --encryption-provider-config. The keys of a KMS plugin are not in it.
@@ -146,7 +145,7 @@ func newDecrypter(provider string, secret []byte) (decrypter, error) {
 			plain := make([]byte, len(data)-aes.BlockSize)
 			cipher.NewCBCDecrypter(block, data[:aes.BlockSize]).CryptBlocks(plain, data[aes.BlockSize:])
 			padding := int(plain[len(plain)-1])
-			if padding > aes.BlockSize {
+			if padding > aes.BlockSize || !isObject(plain[:len(plain)-padding]) { // this mode has no other sign of a wrong key
 				return nil
 			}
 			return plain[:len(plain)-padding]
@@ -155,13 +154,12 @@ func newDecrypter(provider string, secret []byte) (decrypter, error) {
 	return nil, errors.New("this provider is unknown")
 }
 
-// Decrypt decrypts the value of an etcd key, for example "/registry/secrets/shop/password". ok is false if no key
-// results in an object.
+// Decrypt decrypts the value of an etcd key, for example "/registry/secrets/shop/password". ok is false if no key fits.
+// The result may be compressed, or have an unknown format.
 func (k Keys) Decrypt(path string, value []byte) (plain []byte, ok bool) {
 	name := EncryptionKey(value)
 	for _, open := range k[name] {
-		plain := open(path, value[len(name)+1:])
-		if isObject(plain) {
+		if plain := open(path, value[len(name)+1:]); plain != nil {
 			return plain, true
 		}
 	}
@@ -170,8 +168,11 @@ func (k Keys) Decrypt(path string, value []byte) (plain []byte, ok bool) {
 
 // isObject reports whether a value has a format in which API servers store objects.
 func isObject(value []byte) bool {
+	if bytes.HasPrefix(value, protobufMagic) || bytes.HasPrefix(value, []byte(frameMagic)) {
+		return true
+	}
 	text, err := asJSON(value)
-	return bytes.HasPrefix(value, protobufMagic) || err == nil && bytes.HasPrefix(text, []byte("{")) && json.Valid(text)
+	return err == nil && bytes.HasPrefix(text, []byte("{")) && json.Valid(text)
 }
 
 // Cover reports whether an API server with these keys can read what is stored under a path. For a KMS plugin, only the

@@ -1,8 +1,8 @@
 package registry
 
 import (
-	"bytes"
 	"encoding/json"
+	"errors"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -45,12 +45,13 @@ const (
 // Peek reads a few fields of a stored value. The API server stores built-in types as protobuf, and custom resources as
 // JSON or CBOR. The result doesn't refer to the memory of value.
 func Peek(value []byte) Meta {
-	if bytes.HasPrefix(value, encryptedPrefix) {
-		return Meta{Encrypted: true}
+	value, encoding, err := open(value)
+	if err != nil {
+		return Meta{Encrypted: errors.Is(err, ErrEncrypted)}
 	}
 	m, ok := Meta{Known: true}, false
-	if message, found := bytes.CutPrefix(value, protobufMagic); found {
-		ok = m.readProtobuf(message)
+	if encoding == inProtobuf {
+		ok = m.readProtobuf(value[len(protobufMagic):])
 	} else if text, err := asJSON(value); err == nil {
 		ok = m.readJSON(text)
 	}

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/client-go/kubernetes/scheme"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -32,6 +30,8 @@ type Survey struct {
 
 	Decoded, Encrypted, Damaged int64    // objects
 	DamagedKeys                 []string // the first ones
+	Unknown                     int64    // values in a format that we don't know; they may be intact
+	UnknownKeys                 []string // the first ones
 }
 
 // Read reads each key below prefix once. prefix has no slash at its end.
@@ -55,30 +55,20 @@ func (s *Survey) add(prefix string, stored etcd.KeyValue) {
 		return
 	}
 	s.Counts[object.ResourceName()]++
-	switch err := decode(stored.Value); {
+	switch err := registry.Check(stored.Value); {
 	case err == nil:
 		s.Decoded++
 	case errors.Is(err, registry.ErrEncrypted):
 		s.Encrypted++
-	default:
+	case errors.Is(err, registry.ErrDamaged):
 		s.Damaged++
 		if len(s.DamagedKeys) < kept {
 			s.DamagedKeys = append(s.DamagedKeys, stored.Key)
 		}
+	default:
+		s.Unknown++
+		if len(s.UnknownKeys) < kept {
+			s.UnknownKeys = append(s.UnknownKeys, stored.Key)
+		}
 	}
-}
-
-// decode returns why an API server could not read a value. Of a type that we don't know, only the metadata is tried.
-func decode(value []byte) error {
-	metadata, err := registry.Metadata(value)
-	switch {
-	case err != nil:
-		return err
-	case metadata.Kind == "" || metadata.APIVersion == "":
-		return errors.New("it has no type")
-	case !scheme.Scheme.Recognizes(metadata.GroupVersionKind()):
-		return nil
-	}
-	_, err = registry.Decode(value)
-	return err
 }

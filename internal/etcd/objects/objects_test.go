@@ -26,15 +26,15 @@ func TestOnlyDamageIsReported(t *testing.T) {
 	const custom = `{"apiVersion":"example.com/v1","kind":"Shop"}`
 	whole := protobuf(t, "ConfigMap", message)
 	for value, damaged := range map[string]bool{
-		whole: false, custom: false, "k8s:enc:aescbc:v1:key1:x": false, protobuf(t, "FromALaterRelease", message): false,
-		strings.Replace(whole, "\x08vvv", "\x48vvv", 1): true, whole[:len(whole)/2]: true, whole[1:]: true, custom[:20]: true, "{}": true, "": true,
+		whole: false, custom: false, "k8s:enc:aescbc:v1:key1:x": false, protobuf(t, "FromALaterRelease", message): false, whole[1:]: false,
+		strings.Replace(whole, "\x08vvv", "\x48vvv", 1): true, whole[:len(whole)/2]: true, custom[:20]: true, "{}": true, "": true,
 	} {
 		s := Survey{Counts: map[string]int64{}}
 		s.add("/own", etcd.KeyValue{Key: "/own/health", Value: []byte(value)})
 		for range 2 * kept {
 			s.add("/own", etcd.KeyValue{Key: "/own/configmaps/shop/a", Value: []byte(value)})
 		}
-		if (s.Damaged > 0) != damaged || s.Damaged+s.Decoded+s.Encrypted != 2*kept || len(s.DamagedKeys) > kept || len(s.Largest) != kept {
+		if (s.Damaged > 0) != damaged || s.Damaged+s.Decoded+s.Encrypted+s.Unknown != 2*kept || len(s.DamagedKeys)+len(s.UnknownKeys) > kept || len(s.Largest) != kept {
 			t.Errorf("%q: %+v", value, s)
 		}
 	}

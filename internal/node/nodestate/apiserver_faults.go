@@ -24,7 +24,9 @@ func (a *APIServer) readLog(log []byte) {
 		}
 		at, _ := time.Parse(time.RFC3339Nano, string(stamp)) // without a time, it is out of date
 		switch {
-		case has("unable to transform key", "identity transformer tried to read encrypted data"): // k8s.io/apiserver, storage/etcd3
+		case has("storage compression"): // from Kubernetes 1.38 on, it is a transformer too, and no key helps
+		case has("unable to transform key", "identity transformer tried to read encrypted data", // k8s.io/apiserver, storage/etcd3
+			"data from the storage is not transformable"): // its words from 1.37 on
 			a.Undecryptable = at
 		case has("etcdserver: permission denied", "etcdserver: user name is empty"):
 			a.Denied = at

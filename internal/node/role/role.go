@@ -7,6 +7,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
 // Labels returns the labels of such a Node, the usual one first. A cluster has only the other one if its nodes were never
@@ -17,6 +19,7 @@ func Labels() []string {
 
 // Mentioned reports whether a stored Node is worth decoding.
 func Mentioned(stored []byte) bool {
+	stored = registry.Unpack(stored)
 	return slices.ContainsFunc(Labels(), func(label string) bool { return bytes.Contains(stored, []byte(label)) })
 }
 

@@ -101,7 +101,7 @@ func Read(ctx context.Context, state past.Source, prefix string) (found []Agent,
 // parse returns the agent in an object, which has the name NAMESPACE/NAME.
 func parse(name string, kv past.KeyValue) (a Agent, ok bool) {
 	a.Namespace, a.Name, _ = strings.Cut(name, "/")
-	if !strings.Contains(a.Name, usualName) && !bytes.Contains(kv.Value, []byte(usualName)) {
+	if !strings.Contains(a.Name, usualName) && !bytes.Contains(registry.Unpack(kv.Value), []byte(usualName)) {
 		return a, false
 	}
 	var set appsv1.DaemonSet // a Deployment has the same fields, as far as they are used

@@ -121,7 +121,7 @@ func (s Objects) Origin(ctx context.Context, own bool) Origin {
 		o.Version = newestAPIServer(o.Images)
 	}
 	s.eachBelow(ctx, "secrets/", func(value []byte) {
-		if !bytes.Contains(value, []byte(corev1.SecretTypeServiceAccountToken)) { // decoding all would be slow
+		if !bytes.Contains(registry.Unpack(value), []byte(corev1.SecretTypeServiceAccountToken)) { // decoding all would be slow
 			return
 		}
 		secret := decode[corev1.Secret](value)

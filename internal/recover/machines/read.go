@@ -149,7 +149,7 @@ func (s *State) addPart(node string, kv past.KeyValue) {
 
 func (s *State) addMirrorPod(name string, kv past.KeyValue) {
 	value := s.store.plain(kv)
-	if !bytes.Contains(value, []byte(corev1.MirrorPodAnnotationKey)) { // decoding all would be slow
+	if !bytes.Contains(registry.Unpack(value), []byte(corev1.MirrorPodAnnotationKey)) { // decoding all would be slow
 		return
 	}
 	pod := decode[corev1.Pod](value)

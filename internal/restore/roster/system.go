@@ -51,7 +51,7 @@ func OriginOf(ctx context.Context, file io.ReaderAt, size int64) (origin Origin)
 			keys[string(r.Key)] = true
 		case bytes.Contains(r.Key, []byte("/etcd.k0sproject.io/etcdmembers/")):
 			origin.ID = distro.K0s
-		case !manager.Managed && bytes.Contains(r.Key, []byte("/minions/")) && bytes.Contains(r.Value, []byte("cluster.x-k8s.io/")):
+		case !manager.Managed && bytes.Contains(r.Key, []byte("/minions/")) && bytes.Contains(registry.Unpack(r.Value), []byte("cluster.x-k8s.io/")):
 			if node, err := registry.Metadata(r.Value); err == nil && node.Labels["node-role.kubernetes.io/etcd"] != "" {
 				manager = distro.ManagerOf(node.Labels, node.Annotations)
 			}

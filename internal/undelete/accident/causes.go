@@ -206,7 +206,7 @@ func (d *deletion) isHousekeeping() bool {
 	case d.Resource == "apiservices": // it comes and goes with a definition
 		return d.meta.Labels["kube-aggregator.kubernetes.io/automanaged"] != ""
 	case d.is("nodes"):
-		return bytes.Contains(d.value.Value, []byte("ToBeDeletedByClusterAutoscaler")) // its taint
+		return bytes.Contains(registry.Unpack(d.value.Value), []byte("ToBeDeletedByClusterAutoscaler")) // its taint
 	case d.is("configmaps"):
 		return strings.HasPrefix(d.Name, "kubectl-etcd-undelete-")
 	case d.is("pods"):

@@ -135,7 +135,7 @@ func (d *Difference) describe(was, is past.KeyValue) {
 	before, beforeErr := registry.Decode(was.Value)
 	after, afterErr := registry.Decode(is.Value)
 	switch {
-	case bytes.Equal(was.Value, is.Value):
+	case bytes.Equal(registry.Unpack(was.Value), registry.Unpack(is.Value)):
 		d.Action = ""
 	case beforeErr != nil || afterErr != nil:
 		d.Encrypted = registry.EncryptionKey(was.Value)+registry.EncryptionKey(is.Value) != ""

@@ -25,7 +25,7 @@ const protobufMagic = "k8s\x00"
 // Value returns a stored object whose deletion has not begun. Its generation rises, as it did with the mark, because
 // many operators react only to that. All else stays, also the fields that this program doesn't know.
 func Value(stored []byte) ([]byte, error) {
-	message, isProtobuf := bytes.CutPrefix(stored, []byte(protobufMagic))
+	message, isProtobuf := bytes.CutPrefix(registry.Unpack(stored), []byte(protobufMagic))
 	if !isProtobuf {
 		return text(stored)
 	}

@@ -113,7 +113,7 @@ func (b *backup) readTokens(ctx context.Context, data past.Source) (map[string]s
 		if err != nil {
 			return nil, err
 		}
-		if len(tokens) == maxTokens || !bytes.Contains(kv.Value, []byte(corev1.SecretTypeServiceAccountToken)) {
+		if len(tokens) == maxTokens || !bytes.Contains(registry.Unpack(kv.Value), []byte(corev1.SecretTypeServiceAccountToken)) {
 			continue
 		}
 		secret, ok := decode[corev1.Secret](kv.Value)
