@@ -8,7 +8,7 @@
 // its events must be the same as before. This finds a restored cluster, another history or a hole.
 // clientv3's own watch resumes one revision later (client/v3 watch.go), where this can't be seen.
 //
-// Memory is bounded by the responses in flight (at most 8 of about 2 MB) and the largest revision.
+// Memory is bounded by one response (see delivery), its decoded pieces in flight, and the largest revision.
 package capture
 
 import (

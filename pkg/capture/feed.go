@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/coreos/go-semver/semver"
@@ -13,6 +12,10 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/encoding/proto"
+	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -74,7 +77,7 @@ func checkMember(ctx context.Context, sources []etcd.Source, i int, timeout time
 
 // open starts a watch at a point. It returns an error if the history doesn't continue there, or if
 // the watch would harm the server.
-func open(ctx context.Context, source etcd.Source, at Point, timeout time.Duration) (*feed, error) {
+func open(ctx context.Context, source etcd.Source, at Point, way delivery, timeout time.Duration) (*feed, error) {
 	one, cancelOne := context.WithTimeout(ctx, timeout)
 	defer cancelOne()
 	head, cluster, err := readHead(one, source.Client)
@@ -89,7 +92,7 @@ func open(ctx context.Context, source etcd.Source, at Point, timeout time.Durati
 	case head-at.Revision > MaxBehind:
 		return nil, fmt.Errorf("%w: from revision %d to %d", ErrFarBehind, at.Revision, head)
 	}
-	f, err := watch(ctx, source, at, head)
+	f, err := watch(ctx, source, at, way, head)
 	if err != nil {
 		return nil, err
 	}
@@ -108,9 +111,10 @@ func keepsDeletes(ctx context.Context, client *etcd.Client) bool {
 	return err == nil && !version.LessThan(semver.Version{Major: 3, Minor: 5, Patch: 16})
 }
 
-func watch(ctx context.Context, source etcd.Source, at Point, head segment.Revision) (*feed, error) {
+func watch(ctx context.Context, source etcd.Source, at Point, way delivery, head segment.Revision) (*feed, error) {
 	ctx, cancel := context.WithCancel(clientv3.WithRequireLeader(ctx))
-	stream, err := pb.NewWatchClient(source.Client.Raw().ActiveConnection()).Watch(ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	raw := grpc.ForceCodecV2(rawCodec{encoding.GetCodecV2(proto.Name)})
+	stream, err := pb.NewWatchClient(source.Client.Raw().ActiveConnection()).Watch(ctx, raw, grpc.MaxCallRecvMsgSize(way.limit()))
 	if err != nil {
 		cancel()
 		return nil, err
@@ -119,7 +123,7 @@ func watch(ctx context.Context, source etcd.Source, at Point, head segment.Revis
 	// Start at the last captured revision even if there is nothing to compare: etcd may have been compacted at that
 	// revision, but it shows the next one in full.
 	start := max(int64(at.Revision), 1)
-	request := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: start, Fragment: true}
+	request := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: start, Fragment: way.fragments}
 	if err := stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: request}}); err != nil {
 		cancel()
 		return nil, fmt.Errorf("begin a watch: %w", err)
@@ -156,15 +160,28 @@ func readable(ctx context.Context, client *etcd.Client, revision segment.Revisio
 
 // receive passes on the responses of the stream. The last answer is the error that ended it.
 func (f *feed) receive(ctx context.Context, to chan<- answer, now func() time.Time) {
-	for {
-		response, err := f.stream.Recv()
+	send := func(a answer) bool {
 		select {
-		case to <- answer{response, now(), err}:
+		case to <- a:
+			return a.err == nil
 		case <-ctx.Done():
+			return false
+		}
+	}
+	for {
+		var message []byte
+		if err := f.stream.RecvMsg(&message); err != nil {
+			if grpcstatus.Code(err) == codes.ResourceExhausted {
+				err = fmt.Errorf("%w: %w", errTooLarge, err)
+			}
+			send(answer{err: err})
 			return
 		}
-		if err != nil {
-			return
+		at := now()
+		for response, err := range pieces(message) {
+			if !send(answer{response, at, err}) {
+				return
+			}
 		}
 	}
 }

@@ -51,6 +51,12 @@ type follower struct {
 	begins segment.Revision // the first revision of the last response
 	doubt  bool             // whether events of that revision may be missing
 	next   int              // index in Sources of the next member to try
+
+	way       delivery
+	switching bool // the next watch only changes the way, which is no news
+	patient   bool // the last watch was silent, perhaps because a response took long
+	// large is the last revision that may be too large for the usual way. A watch begins with the last captured revision.
+	large segment.Revision
 }
 
 // takeError is an error of the caller's take function.
@@ -70,7 +76,10 @@ func (f *follower) run(ctx context.Context) error {
 			return taken.error
 		case final(err):
 			return err
+		case f.switchWay(ctx, err):
+			continue
 		}
+		f.switching, f.patient = false, f.patient || errors.Is(err, errSilent)
 		f.OnEvent(Event{Lost: err})
 		if f.at.Revision > before {
 			pause = minPause
@@ -79,6 +88,23 @@ func (f *follower) run(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// switchWay reports whether a watch has ended only to go on in another way, through the same member.
+func (f *follower) switchWay(ctx context.Context, end error) bool {
+	switch {
+	case errors.Is(end, errCaughtUp):
+		f.way = delivery{}
+	case errors.Is(end, errTooLarge) && !f.way.fragments:
+		f.large = f.at.Revision
+		f.way = f.way.larger(ctx, f.Sources[(f.next-1)%len(f.Sources)].Client, f.at.Revision, f.Timeout)
+	default:
+		return false
+	}
+	f.Logger.Debug("watching again", "cause", end, "fragments", f.way.fragments, "limit", f.way.limit())
+	f.next--
+	f.switching = true
+	return true
 }
 
 // final reports whether another member would return the same error.
@@ -95,7 +121,7 @@ func (f *follower) followOne(ctx context.Context) error {
 		return fmt.Errorf("%s: %w", source.Name, err)
 	}
 	began := f.Now()
-	feed, err := open(ctx, source, f.at, f.Timeout)
+	feed, err := open(ctx, source, f.at, f.way, f.Timeout)
 	if err != nil {
 		return fmt.Errorf("%s: %w", source.Name, err)
 	}
@@ -129,8 +155,8 @@ func (f *follower) listen(ctx context.Context, feed *feed, answers <-chan answer
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-ticker.C:
-			if silent := time.Since(heard); silent > 3*f.Every+f.Timeout {
-				return fmt.Errorf("the watch has been silent since %s", silent.Round(time.Second))
+			if silent := time.Since(heard); silent > 3*f.Every+f.Timeout && !f.mayBeSending(ctx, feed, silent) {
+				return fmt.Errorf("%w since %s", errSilent, silent.Round(time.Second))
 			}
 			f.group.clock.ask(f.Now())
 			if err := feed.requestProgress(); err != nil {
@@ -148,6 +174,17 @@ func (f *follower) listen(ctx context.Context, feed *feed, answers <-chan answer
 	}
 }
 
+// mayBeSending reports whether a silent member may be at work on a large response. A new watch would begin that work anew.
+func (f *follower) mayBeSending(ctx context.Context, feed *feed, silent time.Duration) bool {
+	if f.way.isUsual() && !f.patient || silent > longestSilence {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
+	defer cancel()
+	_, _, err := readHead(ctx, feed.source.Client)
+	return err == nil
+}
+
 func (f *follower) answer(ctx context.Context, feed *feed, a answer, compared *bool) error {
 	r := a.response
 	switch {
@@ -156,7 +193,9 @@ func (f *follower) answer(ctx context.Context, feed *feed, a answer, compared *b
 	case r.Canceled:
 		return fmt.Errorf("etcd ended the watch: %s", r.CancelReason)
 	case r.Created:
-		f.OnEvent(Event{Connected: feed.source.Name, Head: feed.head})
+		if !f.switching {
+			f.OnEvent(Event{Connected: feed.source.Name, Head: feed.head})
+		}
 		return nil
 	}
 	progress := len(r.Events) == 0 && !r.Fragment
@@ -259,6 +298,9 @@ func (f *follower) change(ctx context.Context, feed *feed, c segment.Change) err
 		return err
 	}
 	f.at.Revision, f.at.Change, f.hidden = c.Revision, c.DigestWithoutValues(), 0
+	if sizeOf(c) > usualResponse {
+		f.large = c.Revision
+	}
 	return nil
 }
 
@@ -276,7 +318,14 @@ func (f *follower) progress(ctx context.Context, feed *feed, head segment.Revisi
 	if err := f.pass(f.notes.now(ctx, feed.source)); err != nil {
 		return err
 	}
-	return f.pass([]segment.Record{segment.Progress{Revision: head, Time: f.group.clock.now}})
+	if err := f.pass([]segment.Record{segment.Progress{Revision: head, Time: f.group.clock.now}}); err != nil {
+		return err
+	}
+	f.patient = false
+	if !f.way.isUsual() && f.at.Revision > f.large {
+		return errCaughtUp
+	}
+	return nil
 }
 
 func (f *follower) pass(records []segment.Record) error {

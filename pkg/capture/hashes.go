@@ -2,7 +2,7 @@ package capture
 
 import (
 	"context"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
@@ -12,13 +12,17 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
-// slowHash is how long a member may take to return a hash. A hash cached from a compaction takes about 12 ms; otherwise
-// it reads its whole database.
-const slowHash = 100 * time.Millisecond
+const (
+	// slowHash is how long a member may take to return a hash, besides the round trip. A hash kept from a compaction takes
+	// about 12 ms. If that compaction still runs, the member reads its whole database instead, which delays writes.
+	slowHash = 100 * time.Millisecond
+	// mostLate is the longest series of compactions whose hashes are asked for late: a day of Kubernetes' compactions.
+	mostLate = 288
+)
 
 // watch checks for compactions, and asks the members for their hash after each.
 func (n *notes) watch(ctx context.Context) error {
-	w := &compactions{options: n.options, slow: map[string]bool{}}
+	w := &compactions{options: n.options}
 	for wait.Sleep(ctx, n.options.Every) == nil {
 		for i, source := range n.options.Sources {
 			if checkMember(ctx, n.options.Sources, i, n.options.Timeout) != nil {
@@ -39,20 +43,10 @@ type compactions struct {
 	options Options
 	floor   segment.Revision // 0 before the first check
 
-	mu   sync.Mutex
-	slow map[string]bool // members that are no longer asked for hashes
-}
-
-func (w *compactions) tooSlow(name string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.slow[name] = true
-}
-
-func (w *compactions) isSlow(name string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.slow[name]
+	// After a slow answer, a hash is asked for late: after the next compaction. A member then has it, or refuses at once
+	// (HashByRev in server/storage/mvcc/hash.go). Each slow answer begins a longer series of those.
+	late, series int              // how many compactions of the series are left, and its length
+	unasked      segment.Revision // the compaction whose hashes are still to be asked for, or 0
 }
 
 // check returns a record of the compaction since the last check, with the members' hashes. The
@@ -69,7 +63,7 @@ func (w *compactions) check(ctx context.Context, source etcd.Source) ([]segment.
 	}
 	records := []segment.Record{segment.Compact{Revision: floor}}
 	if w.options.Hashes {
-		records = append(records, w.hashes(ctx, floor)...)
+		records = append(records, w.dueHashes(ctx, floor)...)
 	}
 	return records, nil
 }
@@ -105,13 +99,39 @@ func (w *compactions) find(ctx context.Context, source etcd.Source) (segment.Rev
 	}
 }
 
-// hashes asks all members at once for their hash at the compaction that they have just done.
-func (w *compactions) hashes(ctx context.Context, floor segment.Revision) (records []segment.Record) {
+// dueHashes returns the hashes that can be asked for after a new compaction.
+func (w *compactions) dueHashes(ctx context.Context, floor segment.Revision) (records []segment.Record) {
+	if w.unasked != 0 {
+		records, _ = w.hashes(ctx, w.unasked)
+		w.unasked = 0
+	}
+	if w.late > 0 {
+		w.late, w.unasked = w.late-1, floor
+		return records
+	}
+	newest, slow := w.hashes(ctx, floor)
+	if slow {
+		w.series = min(max(1, 4*w.series), mostLate)
+		w.late = w.series
+		w.options.Logger.Debug("a hash was slow, so the next are asked for one compaction later", "compactions", w.series)
+	}
+	return append(records, newest...)
+}
+
+// hashes asks all members at once for their hash at a compaction, and reports whether one was slow.
+func (w *compactions) hashes(ctx context.Context, floor segment.Revision) (records []segment.Record, slow bool) {
+	var anySlow atomic.Bool
 	found := parallel.Map(w.options.Sources, func(source etcd.Source) segment.Hash {
-		if w.isSlow(source.Name) {
+		began := w.options.Now()
+		if _, _, err := readable(ctx, source.Client, 0, w.options.Timeout); err != nil {
 			return segment.Hash{}
 		}
-		return w.hash(ctx, source, floor)
+		asked := w.options.Now()
+		hash := w.hash(ctx, source, floor)
+		if roundTrip := asked.Sub(began); w.options.Now().Sub(asked) > roundTrip+slowHash {
+			anySlow.Store(true)
+		}
+		return hash
 	})
 	for _, hash := range found {
 		if !hash.IsZero() {
@@ -119,19 +139,13 @@ func (w *compactions) hashes(ctx context.Context, floor segment.Revision) (recor
 		}
 	}
 	w.judge(ctx, found)
-	return records
+	return records, anySlow.Load()
 }
 
 func (w *compactions) hash(ctx context.Context, source etcd.Source, floor segment.Revision) segment.Hash {
 	ctx, cancel := context.WithTimeout(ctx, w.options.Timeout)
 	defer cancel()
-	began := time.Now()
 	answer, err := source.Client.HashKV(ctx, int64(floor))
-	if took := time.Since(began); took > slowHash {
-		w.options.OnEvent(Event{Warning: warning.Advisory("%s took %s for a hash that it should have kept: it is not asked again",
-			source.Name, took.Round(time.Millisecond))})
-		w.tooSlow(source.Name)
-	}
 	if err != nil || answer.HashRevision != 0 && answer.HashRevision != int64(floor) {
 		return segment.Hash{}
 	}

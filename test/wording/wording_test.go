@@ -32,7 +32,7 @@ var neverOne = []string{
 var longEnough = []string{
 	" d.Round(", "(d.Round(", // the formatters choose the unit by the time
 	"no answer after", "the lock ends in", "in the future", "s old", "still taking", "two minor versions", "leader change",
-	"has been silent", "should have kept", "float64(m.total) / rate", "no data for", "has done nothing for", "clock differs", "float64(usual)",
+	"errSilent", "float64(m.total) / rate", "no data for", "has done nothing for", "clock differs", "float64(usual)",
 }
 
 // formats are the sources whose errors give the numbers of a damaged file, for its format's reference.
