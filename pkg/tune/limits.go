@@ -22,13 +22,8 @@ func adviseWithLimits(f Facts, o Options, measured network) Advice {
 	if high.Timing != nil && low.Timing != nil && (*high.Timing == *low.Timing || allRun(f, *high.Timing)) {
 		return high
 	}
-	doubt := fmt.Sprintf("%s takes %s; an outage in the last minutes raises that limit too", slowest.farthest, slowest.sayLongest())
-	if slowest.limited {
-		measured.doubt = []string{doubt}
-	}
-	if t := high.Timing; t != nil && slowest.limited {
-		measured.doubt = append(measured.doubt,
-			fmt.Sprintf("if it always takes that long, use heartbeat-interval=%s and election-timeout=%s", flagMillis(t.Heartbeat), flagMillis(t.Election)))
+	if slowest.limited { // no timing is named: the limit may be a hundred times too high
+		measured.doubt = []string{fmt.Sprintf("%s takes %s; a start or an outage in the last minutes raises that limit too", slowest.farthest, slowest.sayLongest())}
 	}
 	return advise(f, o, measured)
 }

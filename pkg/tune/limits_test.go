@@ -1,6 +1,8 @@
 package tune
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -52,5 +54,14 @@ func TestLimitsThatLag(t *testing.T) {
 		if got := Advise(f, Options{}); got.Undecided != undecided || *got.RTT.Value != read {
 			t.Errorf("reads of %s: %+v", read, got)
 		}
+	}
+}
+
+// A cluster that has just started has probes of most of a second.
+func TestNoTimingIsNamedFromALimit(t *testing.T) {
+	got := Advise(limitedFacts(Timing{100 * ms, 1000 * ms}, ms, RTT{Method: MethodMetric, AtMost: 684 * ms}), Options{})
+	text := strings.Join(slices.Concat([]string{got.Summary}, got.Reasons, got.Notes), "\n")
+	if !got.Undecided || !strings.Contains(text, "at most 684ms") || strings.Contains(text, "heartbeat-interval=") || strings.Contains(text, "election-timeout=") {
+		t.Errorf("got %s", text)
 	}
 }

@@ -70,5 +70,5 @@ func TestDistantMembers(t *testing.T) {
 	w := start(t, filepath.Dir(controlplane.EtcdPrograms(t).Server), 150*time.Millisecond)
 	w.suggest(false, wantsPods, "(keep|set) heartbeat") // the averages have only begun to rise
 	time.Sleep(60 * time.Second)
-	w.suggest(true, `Start these pods.*at most 1[5-9]\dms.*use heartbeat-interval=`, "(keep|set) heartbeat")
+	w.suggest(true, `Start these pods.*at most 1[5-9]\dms`, "heartbeat-interval=")
 }
