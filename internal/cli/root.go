@@ -2,10 +2,7 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,7 +10,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
 )
 
 // The program's names, and the annotations of its commands and flags.
@@ -136,30 +132,6 @@ func refuseEmpty(c *cobra.Command) error {
 		}
 	})
 	return err
-}
-
-// maxKubeconfig has room for thousands of clusters.
-const maxKubeconfig = 64 << 20
-
-// refuseHugeKubeconfig refuses a file such as a snapshot, or one with huge aliases, which client-go would read into memory.
-func (s *Session) refuseHugeKubeconfig() error {
-	for _, path := range filepath.SplitList(s.kubeconfigPlace()) {
-		if home, err := os.UserHomeDir(); err == nil && path == defaultKubeconfig {
-			path = filepath.Join(home, ".kube", "config")
-		}
-		info, err := os.Stat(path)
-		if err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
-			continue
-		}
-		if info.Size() > maxKubeconfig {
-			return noKubeconfig(fmt.Errorf("%s is not a kubeconfig: it is larger than 64 MiB", path))
-		}
-		text, _ := os.ReadFile(path) // client-go reports this and other errors, if the command needs the file
-		if err := safeyaml.Check(text); errors.Is(err, safeyaml.ErrAliases) {
-			return noKubeconfig(fmt.Errorf("%s is not a kubeconfig: %w", path, err))
-		}
-	}
-	return nil
 }
 
 // refuseLogin refuses etcdctl's --user NAME:PASSWORD, before an error or a hint can repeat it. Here the flag is kubectl's.
