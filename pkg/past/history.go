@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/conceal"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
@@ -111,15 +112,24 @@ func describe(change Change, before *unstructured.Unstructured) (Edit, *unstruct
 			at = at.Add(-time.Duration(*grace) * time.Second)
 		}
 	}
-	edit.By = by
-	if !at.IsZero() {
-		edit.At = at
-	}
 	if before != nil && edit.Action != "created" {
 		edit.Fields = Compare(before.Object, after.Object)
 		edit.StatusOnly = edit.Action == "changed" && !slices.ContainsFunc(edit.Fields, func(f Field) bool { return !strings.HasPrefix(f.Path, ".status") })
 	}
+	if edit.StatusOnly && len(edit.Fields) == 0 && at.Before(lastWritten(before)) { // fields went back to an earlier manager
+		return edit, after
+	}
+	edit.By = by
+	if !at.IsZero() {
+		edit.At = at
+	}
 	return edit, after
+}
+
+// lastWritten returns the latest time in an object's managedFields.
+func lastWritten(object *unstructured.Unstructured) time.Time {
+	_, at := editor(object, nil)
+	return at
 }
 
 // editor returns which client made a change, and when, from the entry of managedFields that is new.
@@ -147,28 +157,21 @@ var unimportant = []string{
 }
 
 // Compare returns the fields in which two objects differ, sorted by path. It compares lists whose elements have names,
-// such as a Pod's containers, by name. For the data of Secrets it returns no values.
+// such as a Pod's containers, by name. It returns no values of Secrets.
 func Compare(before, after map[string]any) []Field {
 	var fields []Field
+	before, after = conceal.Pair(before, after)
 	compare("", before, after, &fields)
-	secret := after["kind"] == "Secret" || before["kind"] == "Secret"
 	fields = slices.DeleteFunc(fields, func(f Field) bool {
 		return slices.ContainsFunc(unimportant, func(path string) bool { return strings.HasPrefix(f.Path, path) })
 	})
 	for i, f := range fields {
-		if secret && (strings.HasPrefix(f.Path, ".data") || strings.HasPrefix(f.Path, ".stringData")) {
-			fields[i].Old, fields[i].New = hide(f.Old), hide(f.New)
+		if f.Old == conceal.Other { // it is listed, so it differs
+			fields[i].Old = conceal.Hidden
 		}
 	}
 	slices.SortFunc(fields, func(a, b Field) int { return cmp.Compare(a.Path, b.Path) })
 	return fields
-}
-
-func hide(value any) any {
-	if value == nil {
-		return nil
-	}
-	return "(not shown)"
 }
 
 func compare(path string, before, after any, fields *[]Field) {

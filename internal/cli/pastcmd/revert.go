@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/conceal"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -32,6 +33,13 @@ const diffExample = `  # What changed in the last two minutes?
 
   # Which objects were created, changed or deleted in the last two minutes?
   kubectl etcd diff --at 2m`
+
+const revertLong = `Shows what changed in an object since an earlier time, asks, and changes it back through the API server. Then it
+reads the object again. If that is not as it was, or is being deleted, the exit code is 1. Fields that
+can't change, such as a Service's address, are left out and named.
+
+The fields get their earlier managers, so that the next helm upgrade has no conflict.
+Nothing happens if the object is changed by someone else meanwhile. For deleted objects use undelete.`
 
 const revertExample = `  # Undo the changes of the last two minutes
   kubectl etcd revert configmap/settings -n shop --at 2m`
@@ -63,7 +71,7 @@ func NewRevertCommand(s *cli.Session) *cobra.Command {
 	o.writes = true
 	c := o.command(&cobra.Command{
 		Use: "revert TYPE/NAME --at TIME", Short: "Change an object back to its earlier state", Example: revertExample,
-		Long: "Shows what changed in an object since an earlier time, asks, and changes it back through the API server. Then it\nreads the object again. If that is not as it was, or is being deleted, the exit code is 1. Fields that\ncan't change, such as a Service's address, are left out and named.\n\nNothing happens if the object is changed by someone else meanwhile. For deleted objects use undelete.",
+		Long: revertLong,
 	})
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the difference, and change nothing")
 	c.Flags().BoolVar(&o.force, "force", false, "take the earlier state even from an etcd or a backup that is not of your kubeconfig's cluster")
@@ -200,19 +208,16 @@ type objectDifference struct {
 type diffSide struct{ name, text string }
 
 // diffSides returns two objects as YAML, the earlier version first and the current one second. With revert,
-// it is the other way round. They don't show the data of Secrets, only which keys differ.
+// it is the other way round. They don't show the values of Secrets, only which keys differ.
 func diffSides(now, then *unstructured.Unstructured, revert bool) ([2]diffSide, error) {
 	sides := [2]diffSide{{name: "then"}, {name: "now"}}
-	for i, object := range []*unstructured.Unstructured{then, now} {
-		shown := object.DeepCopy()
+	earlier, later := conceal.Pair(then.DeepCopy().Object, now.DeepCopy().Object)
+	for i, shown := range []*unstructured.Unstructured{{Object: earlier}, {Object: later}} {
 		for _, field := range []string{"managedFields", "resourceVersion", "generation"} {
 			unstructured.RemoveNestedField(shown.Object, "metadata", field)
 		}
 		unstructured.RemoveNestedField(shown.Object, "status")
 		dropNulls(shown.Object, scheme.Scheme.Recognizes(shown.GroupVersionKind()))
-		if shown.GetKind() == "Secret" {
-			hideData(shown, now, then, i)
-		}
 		encoded, err := yaml.Marshal(shown.Object)
 		if err != nil {
 			return sides, fmt.Errorf("write YAML: %w", err)
@@ -286,24 +291,6 @@ func externalDiff(ctx context.Context, s *cli.Session, program []string, sides [
 		return err
 	}
 	return nil
-}
-
-// hideData replaces the values of a Secret. Equal values get the same text, and different values get
-// different texts.
-func hideData(shown, now, then *unstructured.Unstructured, side int) {
-	values, _, _ := unstructured.NestedMap(shown.Object, "data")
-	for key := range values {
-		a, _, _ := unstructured.NestedString(now.Object, "data", key)
-		b, _, _ := unstructured.NestedString(then.Object, "data", key)
-		values[key] = "(not shown)"
-		if a != b {
-			values[key] = []string{"(another value, not shown)", "(not shown)"}[side]
-		}
-	}
-	if values != nil {
-		_ = unstructured.SetNestedMap(shown.Object, values, "data")
-	}
-	unstructured.RemoveNestedField(shown.Object, "metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration")
 }
 
 func viewDifference(s *render.Screen, text string) {

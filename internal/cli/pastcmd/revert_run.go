@@ -17,8 +17,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/conceal"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/changeable"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/managers"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
@@ -95,7 +97,7 @@ func (r *reversion) leaveOut(ctx context.Context, now *unstructured.Unstructured
 		return err
 	})
 	if err != nil {
-		return nil, r.notChanged(err)
+		return nil, r.notChanged(now, err)
 	}
 	if part.Refusal != nil {
 		then := undelete.Reverted(r.then, part.Object) // it keeps the UID and the owners of that time
@@ -104,11 +106,19 @@ func (r *reversion) leaveOut(ctx context.Context, now *unstructured.Unstructured
 	return part.Refusal, nil
 }
 
-func (r reversion) notChanged(cause error) error {
+func (r reversion) notChanged(now *unstructured.Unstructured, cause error) error {
 	if apierrors.IsConflict(cause) {
 		return cli.WithHint(fmt.Errorf("%s was not changed back, because something else has changed it meanwhile", r.name()), "see which client that is: %s", r.history())
 	}
-	return fmt.Errorf("change %s back: %w", r.name(), cause)
+	return fmt.Errorf("change %s back: %w", r.name(), r.concealed(now, cause))
+}
+
+// concealed returns an answer of the API server without the values of a Secret.
+func (r reversion) concealed(now *unstructured.Unstructured, cause error) error {
+	if text := conceal.Text(cause.Error(), now.Object, r.then.Object); text != cause.Error() {
+		return errors.New(text)
+	}
+	return cause
 }
 
 // forTheRest says how to get the fields that were left out.
@@ -155,6 +165,8 @@ func (r reversion) run(ctx context.Context, now *unstructured.Unstructured) (err
 			r.NoticeWrapped("note: the API server says: %s", first)
 		}
 		return cli.WithHints(fmt.Errorf("%s differs only in what can't be changed back: %s; nothing was changed", r.name(), fixed), r.forTheRest(now))
+	case !differs && r.change && r.owesFields(now):
+		return r.onlyGiveBack(ctx, now)
 	case !differs:
 		r.Noticef("nothing to do: %s is as it was at revision %d%s", r.name(), r.revision, r.except(now))
 		return nil
@@ -170,11 +182,49 @@ func (r reversion) run(ctx context.Context, now *unstructured.Unstructured) (err
 	if err := r.Agreed(ctx, fmt.Sprintf("Change %s back?", r.name()), r.yes); err != nil {
 		return err
 	}
-	if _, err = r.client.Update(ctx, r.reverted(now), metav1.UpdateOptions{FieldManager: undelete.FieldManager}); err != nil {
-		return r.notChanged(err)
+	written, err := r.client.Update(ctx, r.reverted(now), metav1.UpdateOptions{FieldManager: undelete.FieldManager})
+	if err != nil {
+		return r.notChanged(now, err)
 	}
 	r.result.Changed = true
+	if err := r.giveBack(ctx, written); err != nil {
+		return err
+	}
 	return r.readBack(ctx)
+}
+
+// owesFields reports whether an earlier revert has left fields with our name as their manager.
+func (r reversion) owesFields(now *unstructured.Unstructured) bool {
+	_, owed := managers.Returned(undelete.FieldManager, now, r.then)
+	return owed
+}
+
+// onlyGiveBack ends a revert that was interrupted between its two writes.
+func (r reversion) onlyGiveBack(ctx context.Context, now *unstructured.Unstructured) error {
+	r.NoticeWrapped("%s is as it was at revision %d, but %s still manages some of its fields", r.name(), r.revision, undelete.FieldManager)
+	if r.dryRun {
+		return nil
+	}
+	if err := r.Agreed(ctx, "Give them back to their earlier managers?", r.yes); err != nil {
+		return err
+	}
+	if err := r.giveBack(ctx, now); err != nil {
+		return err
+	}
+	r.result.Changed = true
+	r.Noticef("done: the fields of %s have their earlier managers", r.name())
+	return nil
+}
+
+// giveBack gives the fields that we have written their earlier managers. Nothing is owed to an object that is gone.
+func (r reversion) giveBack(ctx context.Context, now *unstructured.Unstructured) error {
+	err := managers.GiveBack(ctx, r.client, undelete.FieldManager, now, r.then)
+	if err == nil || apierrors.IsNotFound(err) {
+		return nil
+	}
+	return cli.WithHint(fmt.Errorf("%s was changed back, but %s still manages its fields, so a server-side apply may fail with a conflict: %w",
+		r.name(), undelete.FieldManager, r.concealed(now, err)),
+		"give them back: %s", r.withSource("revert", append(objectArgs(r.object), "--at", strconv.FormatInt(r.revision, 10))...))
 }
 
 // readBack gives controllers a moment, and says whether the object is as it was.
