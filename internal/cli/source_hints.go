@@ -34,8 +34,64 @@ func otherMoment(f Failure) []command.Text {
 	return nil
 }
 
+// afterEndHints are for a time that a backup has not reached.
+func afterEndHints(f Failure) []command.Text {
+	err, ok := errors.AsType[*source.EndsError](f.Err)
+	switch {
+	case !ok:
+		return nil
+	case f.given("--until"):
+		return Texts("read up to its end: %s", rerun.Without("--until"))
+	case f.given("--since") && strings.HasSuffix(f.path, " undelete"):
+		next := err.Last + 1
+		return Texts("take all that was deleted after its end, even on purpose: %s", rerun.Set("--since", rerun.From(&next)))
+	case f.given("--since"):
+		return Texts("start earlier: %s", rerun.Set("--since", rerun.Moment))
+	case f.given("--at"):
+		return Texts("use a newer backup, or take the state at this one's end: %s", rerun.Without("--at"))
+	}
+	return Texts("use a newer backup, or ask for revision %d", err.Last)
+}
+
+// beforeStartHints are for a period that starts before an archive's changes.
+func beforeStartHints(f Failure) (hints []command.Text) {
+	err, ok := errors.AsType[*source.BeginsError](f.Err)
+	if !ok {
+		return nil
+	}
+	if number := err.Asked.Revision(); number > 0 {
+		hints = Texts("a number is a revision; for a time that long ago, add its unit, such as %dm", number)
+	}
+	if f.given("--at") {
+		return append(hints, command.Textf("begin where the archive does: %s", rerun.Set("--at", rerun.From(&err.First))))
+	}
+	return append(hints, command.Textf("begin where its changes do: %s", rerun.Set("--since", rerun.From(&err.First)).Without("--until")))
+}
+
+// notKeptHints are for a time between two states of an archive.
+func notKeptHints(f Failure) []command.Text {
+	err, ok := errors.AsType[*source.NotKeptError](f.Err)
+	if !ok {
+		return nil
+	}
+	at, others := render.Time(err.Time), command.Textf("or choose a time from this list: %s", SeeBackups)
+	earlier := rerun.Set("--to-revision", rerun.From(&err.Revision)).Without("--at")
+	switch {
+	case !f.given("--at"):
+		return append(Texts("ask for revision %d, which is the state of %s", err.Revision, at), others)
+	case f.inPast():
+		earlier = rerun.Set("--at", rerun.From(&err.Revision))
+	}
+	return append(Texts("use the last state before it, of %s: %s", at, earlier), others)
+}
+
 // sourceRules are for the errors of package source.
 var sourceRules = rules{
+	afterEndHints, beforeStartHints, notKeptHints,
+	as(func(err *source.NoUnitError) []command.Text {
+		return append(Texts("for a time that long ago, add its unit, such as %dm or %dh", err.Number, err.Number),
+			command.Textf("for that revision, write %s%d", source.RevisionPrefix, err.Number))
+	}),
 	as(func(*source.MomentError) []command.Text { // only a restore finds that out after it has read its flags
 		return Texts("run this: %s", rerun.Set("--at", rerun.Moment))
 	}),
@@ -168,6 +224,9 @@ func badNameToRead(f Failure) []command.Text {
 
 // unclearSource reports whether an error of package source is a usage error.
 func unclearSource(f Failure) bool {
+	if has[*source.NoUnitError](f.Err) {
+		return true
+	}
 	return f.is(source.ErrNoLocation, source.ErrNoTimes, source.ErrSigned) || has[*source.MomentError](f.Err) || has[*source.WriterError](f.Err) ||
 		has[*past.SeveralPrefixesError](f.Err) || has[*source.NameError](f.Err) || has[*source.SeveralArchivesError](f.Err) || has[*source.SeveralFoundError](f.Err) || has[*source.SeveralTimelinesError](f.Err)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -30,7 +31,7 @@ const historyExample = `  # What changed in a Deployment in the last minutes?
   kubectl etcd history deployment/web -n shop --archive archive --identity archive-key.txt --since 1d`
 
 const historyLong = `Shows when an object changed, which fields, and by which client. etcd itself remembers the last 5 to 10
-minutes; an archive reaches further back.
+minutes; with --identity, the agent's archive is read too.
 
 The client is the name that it reports, such as kubectl-edit. Users are only in the API server's audit
 log. Values of Secrets are not shown.`
@@ -77,7 +78,11 @@ type objectHistory struct {
 	Object  string        `json:"object"`
 	From    int64         `json:"from"` // the oldest revision that was read
 	To      int64         `json:"to"`
+	Begin   time.Time     `json:"begin,omitzero"` // the time of From
+	End     time.Time     `json:"end,omitzero"`
 	Changes []source.Edit `json:"changes"`
+	// ChangedBefore is the revision of a change before From. It is set only if there are no Changes.
+	ChangedBefore int64 `json:"changedBefore,omitempty"`
 	// Breaks are the restores and the gaps of an archive between the changes.
 	Breaks []source.Crossing `json:"breaks,omitempty"`
 }
@@ -102,10 +107,12 @@ func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, targ
 		return err
 	}
 	found := objectHistory{Object: nameOfTarget(target), From: edits.From, To: edits.To, Changes: append([]source.Edit{}, edits.List...), Breaks: edits.Breaks}
+	found.Begin, found.End, found.ChangedBefore = edits.Begin, edits.End, edits.ChangedBefore
 	return o.Print(render.Object{Kind: "ObjectHistory", Name: target.Name, Value: found}, func(s *render.Screen) {
 		viewHistory(s, found)
-		if len(o.spec.Archive.Identities) > 0 && o.since+o.until == "" && !o.spec.NamesBackup() {
-			o.Noticef("note: this is only what etcd remembers; to read the archive, say how far to look back: %s", rerun.Set("--since", rerun.Moment).With(o.HintFlags))
+		if edits.Further && len(o.spec.Archive.Identities) == 0 {
+			o.Noticef("note: this is only what etcd remembers; to read the agent's archive too, pass its key: %s",
+				rerun.Set("--identity", rerun.File).With(o.HintFlags))
 		}
 		if slices.ContainsFunc(found.Changes, func(edit source.Edit) bool { return edit.Encrypted }) && o.keys == nil {
 			o.Noticef("note: to see which fields changed, copy the file that kube-apiserver has in --encryption-provider-config, and pass it: %s", rerun.Set("--encryption-config", rerun.File).With(o.HintFlags))
@@ -116,7 +123,15 @@ func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, targ
 func viewHistory(s *render.Screen, found objectHistory) {
 	if len(found.Changes) == 0 && !slices.ContainsFunc(found.Breaks, func(b source.Crossing) bool { return b.Effect != "none" }) {
 		viewBreaks(s, found.Breaks, 0)
-		s.Line(render.Cell{Text: fmt.Sprintf("no change of %s between revisions %d and %d", found.Object, found.From, found.To)})
+		read := fmt.Sprintf("between revisions %d and %d", found.From, found.To)
+		if !found.Begin.IsZero() && !found.End.IsZero() {
+			read += fmt.Sprintf(", from %s to %s", render.Time(found.Begin), render.Time(found.End))
+		}
+		if found.ChangedBefore > 0 {
+			s.Text(0, fmt.Sprintf("%s was changed at revision %d, but only the time after that was read: %s", found.Object, found.ChangedBefore, read), render.Plain)
+			return
+		}
+		s.Text(0, fmt.Sprintf("no change of %s %s", found.Object, read), render.Plain)
 		return
 	}
 	for i, edit := range found.Changes {

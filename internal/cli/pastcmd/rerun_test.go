@@ -64,15 +64,12 @@ func TestTimesAfterTheBackup(t *testing.T) {
 	s.pass(4 * time.Minute)
 	at := s.remove(role)
 	s.compact()
-	for args, says := range map[string]string{
-		fmt.Sprint("--since ", at, " --until ", at): "unknown time after the backup",
-		"--since 2m --until 1m":                     "unknown time after the backup",
-		"clusterrole/r --at 1m":                     "warning: the backup ends at",
-	} {
-		s.says(0, "undelete "+args+" --from-file "+file+atOnce, says)
-		s.want(true, role)
-		s.remove(role)
+	for _, args := range []string{"--since 2m --until 1m", "clusterrole/r --at 1m"} {
+		s.says(1, "undelete "+args+" --from-file "+file+atOnce, "the backup ends at")
 	}
+	s.want(false, role)
+	s.says(0, fmt.Sprint("undelete --since ", at, " --until ", at, " --from-file ", file, atOnce), "unknown time after the backup")
+	s.want(true, role)
 }
 
 // Such an archive has bases, and no changes between them.

@@ -158,6 +158,8 @@ type undeletion struct {
 	// Result is the verdict, and Missing are the objects that are not back. A dry run has neither.
 	Result  result          `json:"result,omitempty"`
 	Missing []undelete.Left `json:"missing,omitempty"`
+	// UnreadFiles are the errors of the files of --manifest that can't be read. Their objects may be missing.
+	UnreadFiles []string `json:"unreadFiles,omitempty"`
 	// Unchecked means that the check was interrupted. The exit code says so too.
 	Unchecked bool `json:"-"`
 }
@@ -174,7 +176,7 @@ const (
 // judged returns the undeletion with its verdict.
 func (d undeletion) judged() undeletion {
 	switch d.Missing = d.missing(); {
-	case len(d.Missing) > 0:
+	case len(d.Missing)+len(d.UnreadFiles) > 0:
 		d.Result = resultIncomplete
 	case d.Unchecked:
 		d.Result = resultUnchecked
@@ -243,6 +245,7 @@ func (u *undeleter) carryOut(ctx context.Context, plan *undelete.Plan) error {
 	if err != nil {
 		return err
 	}
+	u.noteKept(plan)
 	u.nameUnknownMarks(ctx, plan.RevisionOf(undelete.Object{}))
 	u.planned = len(plan.Objects)+len(plan.NewUID) > 0
 	u.forgettable = len(plan.NewUID) > 0 || slices.ContainsFunc(plan.Objects, isGone)
@@ -348,6 +351,10 @@ func (u *undeleter) explainPlan(err error, target undelete.Target) error {
 		was = "were not"
 	}
 	switch {
+	case errors.Is(err, past.ErrNotDeleted) && u.searchedPart() && u.named == "":
+		return cli.WithHints(fmt.Errorf("%s: %w", what, err),
+			command.Textf("only the archive's last full backup and the changes after it were searched; look further back: %s", rerun.Set("--at", rerun.Moment)),
+			command.Textf("or name each object alone; see what is missing: %s", u.again()))
 	case errors.Is(err, past.ErrNotDeleted) && o.spec.Archive.Found(): // without a time, tail would follow the running etcd
 		return cli.WithHint(fmt.Errorf("%s: %w", what, err), "look for the name, and for the time: %s", command.New(command.Archive, "tail", "--deletes", "--since", "2d"))
 	case errors.Is(err, past.ErrNotDeleted) && o.file != "":

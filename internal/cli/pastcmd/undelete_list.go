@@ -3,6 +3,7 @@ package pastcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -23,13 +25,20 @@ type deletionList struct {
 	From  int64     `json:"from"` // the oldest revision that was looked at
 	To    int64     `json:"to"`
 	Begin time.Time `json:"begin,omitzero"` // the time of From
+	End   time.Time `json:"end,omitzero"`   // the time of To
+	// Compared are the times of the older backups that were compared with the cluster, the newest first. The changes between
+	// them were not read.
+	Compared []time.Time `json:"compared,omitempty"`
+	// Partial means that the list doesn't have all deletions of the period that was asked for.
+	Partial bool `json:"partial,omitempty"`
 	accident.Listing
 
-	now time.Time // by the cluster's clock; zero for a backup
+	backup bool
+	now    time.Time // by the cluster's clock; zero for a backup
 }
 
 func (u *undeleter) listing(found accident.Listing) deletionList {
-	list := deletionList{From: max(u.deletions.From, u.filter.Since), To: u.deletions.To, Listing: found}
+	list := deletionList{From: max(u.deletions.From, u.filter.Since), To: u.deletions.To, End: u.deletions.Now, Listing: found, backup: !u.running}
 	if list.Begin = u.deletions.TimeOf(list.From); u.running {
 		list.now = u.deletions.Now
 	}
@@ -37,8 +46,9 @@ func (u *undeleter) listing(found accident.Listing) deletionList {
 }
 
 // list shows what was deleted. At a terminal, it returns the plan for the newest accident if the user wants it.
-func (u *undeleter) list(ctx context.Context) (*undelete.Plan, error) {
-	list := u.listing(u.deletions.Accidents(u.filter))
+func (u *undeleter) list(ctx context.Context, stretch *source.Stretch) (_ *undelete.Plan, err error) {
+	list, unread := u.search(ctx, stretch)
+	defer func() { err = errors.Join(err, unread) }() // what was read is still shown
 	u.nameUnknownMarks(ctx, list.From)
 	if err := u.Print(render.Object{Kind: "Deletions", Value: list}, func(s *render.Screen) { viewDeletions(s, list) }); err != nil || u.Format.Structured() {
 		return nil, err
@@ -50,16 +60,24 @@ func (u *undeleter) list(ctx context.Context) (*undelete.Plan, error) {
 			u.Noticef("%s", command.Textf("hint: bring back each that you need by its name: %s", newest).With(u.HintFlags))
 		}
 		if u.running {
-			u.Noticef("%s", command.Textf("hint: for older deletions, add --archive or --from-file; see your backups: %s", command.New(command.FoundArchive, "backups")).With(u.HintFlags))
+			u.Noticef("%s", command.Textf("hint: for older deletions, add %s or --from-file; see your backups: %s",
+				u.flagForArchive(), command.New(command.FoundArchive, "backups")).With(u.HintFlags))
 		}
 		return nil, nil
 	}
 	newest := list.Accidents[0]
+	if !newest.Before.IsZero() {
+		u.hintByName(newest)
+		return nil, nil
+	}
 	if u.running && u.at == "" { // or the log doesn't show the last compaction
 		u.Noticef("%s", command.Textf("note: %s; a snapshot keeps them for --from-file: %s",
 			forgetting(u.deletions.TimeOf(u.deletions.From), list.Accidents[len(list.Accidents)-1].At, list.now), command.New(command.Cluster, "backup")).With(u.HintFlags))
 	}
 	u.Noticef("%s", command.Textf("hint: bring back the newest: %s", u.bringBackCommand(newest)).With(u.HintFlags))
+	if oldest := list.Accidents[len(list.Accidents)-1]; !oldest.Before.IsZero() {
+		u.hintByName(oldest)
+	}
 	u.hintBegun(list)
 	if !u.AtTerminal() || u.dryRun {
 		return nil, nil
@@ -120,10 +138,16 @@ func viewDeletions(s *render.Screen, list deletionList) {
 		s.Text(0, "what is missing was deleted before the history begins", render.Strong)
 	} else if len(list.Unreturned) > 0 {
 		s.Text(0, "what is missing has a controller, which may have deleted it on purpose", render.Strong)
-	} else if list.Begin.IsZero() {
-		s.Text(0, fmt.Sprintf("nothing is missing that was deleted since revision %d", list.From), render.Strong)
 	} else {
-		s.Text(0, "nothing is missing that was deleted since "+render.Time(list.Begin), render.Strong)
+		s.Text(0, nothingFound(list), render.Strong)
+	}
+	if list.Partial && len(list.Accidents) > 0 {
+		since, until := list.period()
+		s.Text(0, fmt.Sprintf("only the changes from %s to %s were read", since, until), render.Warn)
+	}
+	if n := len(list.Compared); n > 0 {
+		s.Text(0, fmt.Sprintf("older deletions were looked for in %s back to %s; what existed only between two of them is not known",
+			etcd.Count(n, "backup"), render.Time(list.Compared[n-1])), render.Plain)
 	}
 	if len(list.Replaced) > 0 {
 		s.Text(0, "was deleted, but exists again and is left alone: "+summarize(list.Replaced), render.Plain)
@@ -145,13 +169,35 @@ func viewDeletions(s *render.Screen, list deletionList) {
 	}
 }
 
+// period returns the ends of the changes that were read, for a sentence.
+func (list deletionList) period() (since, until string) {
+	if list.Begin.IsZero() {
+		return fmt.Sprintf("revision %d", list.From), fmt.Sprintf("revision %d", list.To)
+	}
+	return render.Time(list.Begin), render.Time(list.End)
+}
+
+// nothingFound says that no accident was found, and in which time.
+func nothingFound(list deletionList) string {
+	since, until := list.period()
+	switch {
+	case list.Partial:
+		return fmt.Sprintf("no deletion was found, but only the changes from %s to %s were read", since, until)
+	case list.backup:
+		return fmt.Sprintf("nothing is missing that the backup has from %s to %s", since, until)
+	}
+	return "nothing is missing that was deleted since " + since
+}
+
 func viewAccidents(s *render.Screen, list deletionList) {
 	table := render.Table{Columns: []render.Column{
 		{Title: "DELETED"}, {Title: "SINCE", Right: true}, {Title: "UNTIL", Right: true}, {Title: "OBJECTS", Right: true}, {Title: "WHAT", Below: true},
 	}}
 	for _, a := range list.Accidents {
-		when := render.Time(a.At)
+		when, since, until := render.Time(a.At), strconv.FormatInt(a.Since, 10), strconv.FormatInt(a.Until, 10)
 		switch {
+		case !a.Before.IsZero(): // no period brings them back
+			when, since, until = when+" to "+render.Time(a.Before), "-", "-"
 		case a.Later:
 			when = "after the backup"
 		case a.At.IsZero():
@@ -160,7 +206,7 @@ func viewAccidents(s *render.Screen, list deletionList) {
 			when = views.Ago(list.now.Sub(a.At))
 		}
 		table.Rows = append(table.Rows, []render.Cell{
-			{Text: when}, {Text: strconv.FormatInt(a.Since, 10), Tone: render.Dim}, {Text: strconv.FormatInt(a.Until, 10), Tone: render.Dim},
+			{Text: when}, {Text: since, Tone: render.Dim}, {Text: until, Tone: render.Dim},
 			{Text: strconv.Itoa(a.Objects)}, {Text: summarize(a.Roots), Tone: render.Strong},
 		})
 	}

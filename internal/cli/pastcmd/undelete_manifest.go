@@ -18,10 +18,16 @@ func (o *undeleteOptions) readManifests(ctx context.Context, namespace string) (
 	reader := manifest.Reader{Namespace: namespace, Recursive: o.recursive, In: o.In}
 	names, err := reader.Read(ctx, o.manifests)
 	for _, skipped := range reader.Skipped[:min(len(reader.Skipped), fewNames)] {
-		o.Warn(warning.Advisory("left out: %s", skipped.Error()))
+		o.Warn(warning.Shortfall("left out: %s", skipped.Error()))
 	}
 	if more := len(reader.Skipped) - fewNames; more > 0 {
-		o.Warn(warning.Advisory("left out for such reasons: %s", etcd.Count(more, "more file")))
+		o.Warn(warning.Shortfall("left out for such reasons: %s", etcd.Count(more, "more file")))
+	}
+	for _, skipped := range reader.Skipped {
+		o.unreadFiles = append(o.unreadFiles, skipped.Error())
+	}
+	if len(reader.Skipped) > 0 && err == nil {
+		o.Noticef("hint: correct what was left out, and run this again before etcd forgets its objects")
 	}
 	if folders := reader.Subfolders; len(folders) > 0 {
 		o.Noticef("%s", command.Textf("note: left out: %s, such as %s; to read all: %s", etcd.Count(len(folders), "subfolder"), folders[0], rerun.Add("--recursive")).With(o.HintFlags))

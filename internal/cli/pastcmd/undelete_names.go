@@ -25,6 +25,7 @@ type choosing struct {
 	manifests    []string
 	recursive    bool
 	all          bool
+	unreadFiles  []string // see undeletion
 
 	several     bool // they are in use
 	lists       bool // nothing is chosen, so the deletions are listed

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
@@ -35,6 +36,7 @@ type undeleter struct {
 	then      past.Source // shows the target before its deletion, at revision
 	revision  int64
 	end       int64            // see [source.State]
+	kept      time.Time        // see [source.State]
 	fellBack  bool             // then is a backup that the user has not named
 	backupEnd int64            // the last revision of then, if that is a backup
 	waited    *undelete.Waited // set if objects were still being deleted

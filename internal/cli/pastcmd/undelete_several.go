@@ -43,7 +43,7 @@ func (u *undeleter) runSeveral(ctx context.Context) (err error) {
 	}
 	u.closeThen = stretch.Close
 	if u.lists {
-		if plan, err = u.list(ctx); plan == nil {
+		if plan, err = u.list(ctx, stretch); plan == nil {
 			return err
 		}
 	} else if all := u.deletions.Accidents(u.filter); len(all.Accidents) > 1 && u.filter.Names == nil {
@@ -63,10 +63,14 @@ func (u *undeleter) compares() bool { return u.several && u.at != "" && !u.lists
 
 // openStretch opens the history. To compare, it needs only one moment, which may be in a base without changes.
 func (u *undeleter) openStretch(ctx context.Context, read func(*source.Stretch) error) (stretch *source.Stretch, err error) {
-	if !u.compares() {
+	switch {
+	case u.lists:
+		return source.OpenStretch(ctx, u.spec, u.first.OrKept(), u.last, read)
+	case !u.compares():
 		return source.OpenStretch(ctx, u.spec, u.first, u.last, read)
 	}
-	_, err = source.Open(ctx, u.spec, u.first, func(state *source.State) error {
+	_, err = source.Open(ctx, u.spec, u.first.OrKept(), func(state *source.State) error {
+		u.kept = state.Kept
 		_, running := state.Source.(undelete.Etcd)
 		stretch = &source.Stretch{State: state, First: state.Revision + 1, Running: running}
 		return read(stretch)
@@ -176,6 +180,10 @@ func (u *undeleter) explainSeveral(ctx context.Context, err error) error {
 	if u.spec.NamesArchive() {
 		older = command.Textf("an archive is read for its last hour; look further back: %s", rerun.Set("--since", rerun.Moment).Without("--at"))
 	}
+	if _, ok := errors.AsType[*source.BeginsError](err); ok && u.since != "" && u.first.Revision() == 0 {
+		return cli.WithHints(err, command.Textf("see what was deleted since then, also from older full backups: %s", u.again("--at", u.since)),
+			command.Textf("or start later: %s", rerun.Set("--since", rerun.Moment)))
+	}
 	if _, ok := errors.AsType[*source.OrderError](err); ok {
 		return cli.RunThis(cli.Usagef("--since is too late: %w", err), rerun.Set("--since", rerun.Moment))
 	}
@@ -199,6 +207,9 @@ func (u *undeleter) explainSeveral(ctx context.Context, err error) error {
 				"leave it out, or pass the API server's keys: %s", rerun.Set("--encryption-config", rerun.File))
 		}
 		err = fmt.Errorf("%s: %w%s", name, err, u.didYouMean(u.deletions.Nearest(name.Name)))
+		if o, ok := registry.ParseKey([]byte("/registry/" + strings.TrimPrefix(name.Key, u.target.Prefix()))); ok && u.searchedPart() && name.Name != "" {
+			older = command.Textf("name it alone, to search all of the archive: %s", u.again(u.alone(o)...))
+		}
 	case u.deletions != nil:
 		if cause, ok := u.deletions.Cause(u.filter); ok {
 			return cli.WithHint(fmt.Errorf("%w, except as part of the deletion of %s", err, cause),
@@ -207,6 +218,9 @@ func (u *undeleter) explainSeveral(ctx context.Context, err error) error {
 	}
 	return cli.WithHints(err, append(u.meantHint(), command.Textf("see what was deleted: %s", u.again()), older)...)
 }
+
+// searchedPart reports whether only the end of an archive was searched, because the user has named no time.
+func (u *undeleter) searchedPart() bool { return u.spec.NamesArchive() && u.at+u.since+u.until == "" }
 
 // didYouMean returns the end of an error's text: the deleted objects with a name like the user's, if there are any.
 func (u *undeleter) didYouMean(near []registry.Object) string {

@@ -1,11 +1,14 @@
 package pastcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -21,8 +24,9 @@ func (u *undeleter) findPlan(ctx context.Context) (plan *undelete.Plan, err erro
 	if searches {
 		u.moment = source.BeforeDeletion(u.target.Key())
 	}
+	u.moment = u.moment.OrKept()
 	state, err := u.openEarlier(ctx, u.cluster, u.client, u.target, func(state *source.State) (err error) {
-		u.then, u.revision, u.end = state.Source, state.Revision, state.End
+		u.then, u.revision, u.end, u.kept = state.Source, state.Revision, state.End, state.Kept
 		if plan, err = u.firstPlan(ctx); u.waited != nil {
 			state.Pin()
 		}
@@ -40,6 +44,19 @@ func (u *undeleter) findPlan(ctx context.Context) (plan *undelete.Plan, err erro
 	_, running := state.Source.(undelete.Etcd)
 	u.closeThen, u.fellBack = state.Close, !running && !named
 	return plan, nil
+}
+
+// noteKept lets a plan say that it is from an earlier state than was asked for.
+func (u *undeleter) noteKept(plan *undelete.Plan) {
+	if u.kept.IsZero() {
+		return
+	}
+	asked := "the deletion"
+	if u.at != "" {
+		asked = render.Time(cmp.Or(u.moment.Time(), u.first.Time()))
+	}
+	text := fmt.Sprintf("this is the state of %s, the last backup before %s; the archive lacks the changes in between", render.Time(u.kept), asked)
+	plan.Notes = append(plan.Notes, undelete.Note{Text: text})
 }
 
 func (u *undeleter) planStuck(ctx context.Context) (*undelete.Plan, error) {

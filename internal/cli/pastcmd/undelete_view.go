@@ -33,7 +33,7 @@ func nameFirst(objects []undelete.Object, some int) string {
 }
 
 func (o *undeleteOptions) print(done undeletion) error {
-	if !o.dryRun {
+	if done.UnreadFiles = o.unreadFiles; !o.dryRun {
 		done = done.judged()
 	}
 	return o.Print(render.Object{Kind: "Undeletion", Name: done.Plan.Target.Name, Value: done}, func(s *render.Screen) {
@@ -42,7 +42,7 @@ func (o *undeleteOptions) print(done undeletion) error {
 			viewUndeleted(s, done)
 		case len(done.Plan.Objects)+len(done.Plan.NewUID) == 0:
 			viewUndeletePlan(s, done.Plan)
-			if len(done.missing()) > 0 {
+			if len(done.missing())+len(done.UnreadFiles) > 0 {
 				s.Say(2, s.State(string(resultIncomplete), render.Bad), render.Cell{Text: ": this command can't bring back what is missing", Tone: render.Strong})
 				return
 			}
@@ -79,6 +79,9 @@ func viewUndeleted(s *render.Screen, done undeletion) {
 			s.Item(left.String()+" is missing: "+left.Reason, render.Bad)
 			named[left.Object.Object] = true
 		}
+	}
+	if n := len(done.UnreadFiles); n > 0 {
+		s.Item("the objects of "+etcd.Count(n, "file")+" that can't be read may be missing", render.Bad)
 	}
 }
 

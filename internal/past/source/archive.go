@@ -37,7 +37,7 @@ func (a archive) open(ctx context.Context, m Moment) (_ *State, err error) {
 	if err != nil {
 		return nil, err
 	}
-	state := &State{Source: past.Decrypt(records, a.Keys), Time: m.at, close: records.Close}
+	state := &State{Source: past.Decrypt(records, a.Keys), Time: m.at, Kept: p.kept, close: records.Close}
 	if !m.IsZero() {
 		state.Revision = int64(p.Revision)
 	}
@@ -45,7 +45,7 @@ func (a archive) open(ctx context.Context, m Moment) (_ *State, err error) {
 }
 
 // openDeleted opens the state before the deletion of a key. If a timeline has no trace of the object, the one before it
-// has its deletion, or had the object until it ended.
+// has its deletion, or had the object until it ended. Without the changes of that time, it opens the last backup that has it.
 func (a archive) openDeleted(ctx context.Context, key, scratch string) (*State, error) {
 	t, err := a.openTimeline(ctx, Moment{})
 	if err != nil {
@@ -63,15 +63,15 @@ func (a archive) openDeleted(ctx context.Context, key, scratch string) (*State, 
 		return newest, err
 	}
 	for i := slices.Index(t.line, t.contents); i > 0; i-- {
-		if later := t.line[i]; len(later.Pruned) > 0 || len(later.Spans()) > 1 {
-			break // its deletion may be among the missing changes, and an older version is not the one to bring back
-		}
 		state, found, err := t.deletedIn(ctx, t.line[i-1], key, exists, scratch)
 		if err != nil {
 			return nil, errors.Join(err, newest.Close())
 		}
 		if found {
 			a.notice("note: the object last existed before %s, so it is read from timeline %s; nothing to do", breakBetween(t.line[i-1], t.line[i]).what(), t.line[i-1].Timeline.ID)
+			if last, until := t.line[i-1].Latest(); state.Revision == int64(last) {
+				state.Kept = until
+			}
 			_ = newest.Close() // only read
 			return state, nil
 		}
@@ -91,10 +91,18 @@ func (l *lineage) deletedIn(ctx context.Context, c *store.Contents, key string, 
 	}
 	state := &State{Source: past.Decrypt(records, l.spec.Keys), Revision: revision, close: records.Close}
 	// A deletion that no segment has may be in the base's own history.
-	if err = state.backToIntact(ctx, key, l.spec.Etcd); err != nil && !errors.Is(err, past.ErrNotDeleted) {
+	switch err = state.backToIntact(ctx, key, l.spec.Etcd); {
+	case err == nil:
+		return state, true, nil
+	case !errors.Is(err, past.ErrNotDeleted):
 		return nil, false, errors.Join(err, state.Close())
 	}
-	return state, err == nil, nil
+	older, err := l.deletedInKept(ctx, c, key)
+	if older == nil && err == nil {
+		return state, false, nil
+	}
+	_ = state.Close() // only read
+	return older, err == nil, err
 }
 
 func (a archive) snapshot(ctx context.Context, m Moment, dir string, r *Restorable) (err error) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -15,11 +16,18 @@ import (
 // Changes calls each with the changes in s.Archive between two moments, including both. The zero Moment sets no limit.
 // Where the history goes on in another timeline, there is a notice.
 func Changes(ctx context.Context, s Spec, from, to Moment, each func(segment.Change) error) (err error) {
+	from = s.asStart(from)
 	l, parts, err := archive{s}.openRange(ctx, from, to)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
+	if _, err := l.checkChanges(parts, from, to); err != nil {
+		return err
+	}
+	if err := l.checkEnd(time.Now()); err != nil && s.Etcd != nil && to.IsZero() { // it is read in place of etcd, which goes on
+		s.warn(warning.Shortfall("%v", err))
+	}
 	for _, p := range parts {
 		if p.crossed() {
 			s.notice("note: here is %s, after revision %d; the changes go on in timeline %s; nothing to do", p.entry.what(), p.entry.Before, p.Timeline.ID)

@@ -17,6 +17,10 @@ const stillWrites = 90 * time.Second
 // at returns the timeline that a moment means. If none has the moment, it returns the nearest, whose plan says what is
 // missing.
 func (l *lineage) at(ctx context.Context, m Moment) (c *store.Contents, err error) {
+	head, _ := l.end().Latest()
+	if err := checkUnits(int64(head), m); err != nil {
+		return nil, err
+	}
 	switch {
 	case len(l.line)+len(l.aside) == 1:
 		c = l.line[0]
@@ -33,7 +37,7 @@ func (l *lineage) at(ctx context.Context, m Moment) (c *store.Contents, err erro
 	if why := l.aside[c]; why != "" {
 		l.spec.warn(warning.Advisory("that state is in timeline %s, which is %s; check that you mean it: %s", c.Timeline.ID, why, seeTimelines))
 	}
-	return c, l.checkDamage(c)
+	return c, l.checkDamage(ctx, c)
 }
 
 // end returns the timeline with the last state of the history.
@@ -123,7 +127,7 @@ func (l *lineage) atTime(ctx context.Context, m Moment) (*store.Contents, error)
 	if others = slices.DeleteFunc(others, func(c *store.Contents) bool { return l.aside[c] == givenUp }); len(others) > 0 {
 		return nil, l.several(what, append(others, nearest))
 	}
-	if next <= 0 {
+	if next <= 0 || m.orKept {
 		return nearest, nil
 	}
 	last, until := nearest.Latest()

@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -14,18 +15,37 @@ import (
 // baseHistory is how far back a base may reach. API servers compact etcd every 5 minutes, and keep one interval.
 const baseHistory = 15 * time.Minute
 
-// planIn finds a moment in a timeline. No segment dates the minutes before the first base, but that base contains them,
-// and its Leases show their times. So a backup that has just begun can go back as far as a snapshot can.
-func (a archive) planIn(ctx context.Context, t *timeline, m Moment) (*restore.ArchivePlan, error) {
+// planIn finds a moment in a timeline. kept is as in [State].
+func (a archive) planIn(ctx context.Context, t *timeline, m Moment) (_ *restore.ArchivePlan, kept time.Time, err error) {
+	plan, err := a.planExactly(ctx, t, m)
+	between := errors.Is(err, restore.ErrAfterLatest) && t.contents != t.end()
+	if !errors.Is(err, store.ErrGap) && !between {
+		return plan, kept, err
+	}
+	before, found := keptBefore(t.contents, m.at)
+	switch {
+	case !found:
+		return nil, kept, err
+	case !m.orKept:
+		return nil, kept, &NotKeptError{Err: err, Revision: int64(before.revision), Time: before.time}
+	}
+	plan, err = restore.PlanArchive(ctx, t.Archive, t.contents, restore.When{Revision: before.revision})
+	return plan, before.time, err
+}
+
+// planExactly also finds a time in the minutes before a base. No segment may date them, but the base contains them, and its
+// Leases show their times. So a backup that has just begun can go back as far as a snapshot can.
+func (a archive) planExactly(ctx context.Context, t *timeline, m Moment) (*restore.ArchivePlan, error) {
 	plan, err := restore.PlanArchive(ctx, t.Archive, t.contents, m.when())
-	if !errors.Is(err, store.ErrNoBase) || !m.hasTime() || len(t.contents.Bases) == 0 {
+	missing := errors.Is(err, store.ErrNoBase) || errors.Is(err, store.ErrGap)
+	if !missing || !m.hasTime() {
 		return plan, err
 	}
-	first := t.contents.Bases[0]
-	if early := first.Time.Sub(m.at); early <= 0 || early > baseHistory {
+	next := slices.IndexFunc(t.contents.Bases, func(b store.Base) bool { return b.Time.After(m.at) })
+	if next < 0 || t.contents.Bases[next].Time.Sub(m.at) > baseHistory {
 		return nil, err
 	}
-	revision, searchErr := a.revisionInBase(ctx, t, first, m.at)
+	revision, searchErr := a.revisionInBase(ctx, t, t.contents.Bases[next], m.at)
 	switch {
 	case errors.Is(searchErr, past.ErrForgotten), errors.Is(searchErr, past.ErrNoClock), errors.Is(searchErr, past.ErrNoPrefix):
 		return nil, err
@@ -44,12 +64,15 @@ func (a archive) revisionInBase(ctx context.Context, t *timeline, base store.Bas
 	if err != nil {
 		return 0, err
 	}
-	a.notice("that time is before the first full backup, so it is looked for in that backup's own history")
+	a.notice("that time is shortly before a full backup, so it is looked for in that backup's own history")
 	records, err := past.OpenArchive(ctx, t.Archive, plan, scratch)
 	if err != nil {
 		return 0, err
 	}
 	defer records.Close() //nolint:errcheck // only read
-	revision, _, err := a.revisionAt(ctx, records, at)
+	revision, end, err := a.revisionAt(ctx, records, at)
+	if err == nil && at.Sub(end) > leaseLag { // no Lease shows whether its last changes are before that time
+		return 0, past.ErrNoClock
+	}
 	return segment.Revision(revision), err
 }

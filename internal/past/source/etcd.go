@@ -19,6 +19,9 @@ type running struct{ Spec }
 
 func (r running) open(ctx context.Context, m Moment) (_ *State, err error) {
 	state := &State{Source: r.Etcd.Source, Revision: m.revision}
+	if err := checkUnitIn(ctx, state, m); err != nil {
+		return nil, err
+	}
 	if state.Prefix, err = r.PrefixIn(ctx, state); err == nil && m.hasTime() {
 		err = r.findTime(ctx, m, state)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // withFallback calls try with the source of s. If that is the running etcd, which has forgotten the moment, and try
@@ -44,6 +45,31 @@ func (s Spec) FallBack(ctx context.Context, forgotten error) (_ Spec, err error)
 	}
 	s.notice("etcd no longer remembers that time, so it is read from the archive")
 	return s, nil
+}
+
+// Further returns s with the archive to read in addition to the running etcd. It reports false if s names a backup, or if
+// the user has given neither a key nor a default archive: an agent's is encrypted, and its store may be far away.
+func (s Spec) Further(ctx context.Context) (_ Spec, found bool, err error) {
+	if s.NamesBackup() || s.Archive.Location == "" && len(s.Archive.Identities) == 0 {
+		return s, false, nil
+	}
+	a, err := FindArchive(ctx, s)
+	if missing, ok := errors.AsType[*NotFoundError](err); ok {
+		s.notice("note: no archive is read: %s", missing.Why)
+		return s, false, nil
+	}
+	if err != nil {
+		return s, false, err
+	}
+	if s.Archive = a; s.OnFallback != nil {
+		s.OnFallback(a)
+	}
+	return s, true, nil
+}
+
+// LacksKey reports whether an error only says that the archive is encrypted, and the user has given no key.
+func (s Spec) LacksKey(err error) bool {
+	return errors.Is(err, store.ErrSealed) && len(s.Archive.Identities) == 0
 }
 
 // forgot reports whether an error may be due to etcd's history being too short. A missing deletion of an object that

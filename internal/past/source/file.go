@@ -8,7 +8,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -43,18 +42,15 @@ func (s Spec) stateOf(ctx context.Context, records *past.Records, closeFile func
 	state := &State{Source: past.Decrypt(records, s.Keys), Revision: m.revision, Time: m.at, close: closeFile}
 	switch {
 	case m.hasTime():
-		var end time.Time
-		state.Revision, end, err = s.revisionOrEnd(ctx, state, m.at)
-		if err == nil && m.at.After(end) {
-			s.warn(warning.Advisory("the backup ends at %s, before %s, so its end is read, revision %d", stamp(end), stamp(m.at), state.Revision))
-			state.Time = end
-		}
+		state.Revision, err = s.revisionOrEnd(ctx, state, m.at, "the backup")
 	case m.deleted != "":
 		if _, state.Revision, err = state.Bounds(ctx); err == nil {
 			err = state.backToIntact(ctx, m.deleted, s.Etcd)
 		}
 	case m.latest:
 		_, state.Revision, err = state.Bounds(ctx)
+	default:
+		err = checkUnitIn(ctx, state, m)
 	}
 	if err != nil {
 		return nil, errors.Join(err, state.Close())
@@ -79,30 +75,30 @@ func (s Spec) revisionAt(ctx context.Context, database past.Source, at time.Time
 	return revision, clock.Now, err
 }
 
-// revisionOrEnd is revisionAt, but a time after the last renewal of a Lease means the database's newest revision: it may have
-// changes after that renewal.
-func (s Spec) revisionOrEnd(ctx context.Context, database past.Source, at time.Time) (revision int64, end time.Time, err error) {
-	revision, end, err = s.revisionAt(ctx, database, at)
-	if err == nil && at.After(end) {
-		_, revision, err = database.Bounds(ctx)
+// revisionOrEnd is revisionAt, but a time just after the last renewal of a Lease means the database's newest revision: it may
+// have changes after that renewal. For a later time, it returns an [*EndsError] with name.
+func (s Spec) revisionOrEnd(ctx context.Context, database past.Source, at time.Time, name string) (int64, error) {
+	revision, end, err := s.revisionAt(ctx, database, at)
+	if err != nil || !at.After(end) {
+		return revision, err
 	}
-	return revision, end, err
+	_, head, err := database.Bounds(ctx)
+	if err == nil && at.Sub(end) > leaseLag {
+		return 0, &EndsError{Backup: name, Asked: at, End: end, Last: head}
+	}
+	return head, err
 }
 
 // revisionIn returns the revision that a restore of a database goes back to for a time. name is for notices.
 func (s Spec) revisionIn(ctx context.Context, records *past.Records, m Moment, name string) (int64, error) {
-	revision, end, err := s.revisionOrEnd(ctx, records, m.at)
+	revision, err := s.revisionOrEnd(ctx, records, m.at, "it")
 	if errors.Is(err, past.ErrNoPrefix) || errors.Is(err, past.ErrNoClock) {
 		err = ErrNoTimes
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return 0, fmt.Errorf("find %s in %s: %w", m.text, name, err)
-	case m.at.After(end):
-		s.warn(warning.Advisory("%s ends at %s, before %s, so the restore goes back to its end, revision %d", name, stamp(end), stamp(m.at), revision))
-	default:
-		s.notice("%s had revision %d at %s", name, revision, stamp(m.at))
 	}
+	s.notice("%s had revision %d at %s", name, revision, stamp(m.at))
 	return revision, nil
 }
 

@@ -20,8 +20,15 @@ import (
 // Edits are the changes of an object between two revisions.
 type Edits struct {
 	From, To int64 // the oldest and the newest revision that was read
-	List     []Edit
-	Breaks   []Crossing // of an archive, oldest first
+	// Begin and End are the times of From and To. They are zero if they are not known.
+	Begin, End time.Time
+	// ChangedBefore is the revision of a change before From, which was not read. It is 0 if none is known, or the user has
+	// named the start.
+	ChangedBefore int64
+	// Further means that an archive may have earlier changes than those that were read.
+	Further bool
+	List    []Edit
+	Breaks  []Crossing // of an archive, oldest first
 }
 
 // Edit is a change of an object.
@@ -40,8 +47,10 @@ type Crossing struct {
 }
 
 // History returns the changes of a key that keep accepts, between two moments, including both. The zero Moment sets no
-// limit. Like [Open], it reads an archive if the running etcd has forgotten a moment.
+// limit. Like [Open], it reads an archive if the running etcd has forgotten a moment. Without a moment, it reads etcd and
+// the archive of [Spec.Further].
 func History(ctx context.Context, s Spec, key string, from, to Moment, keep func(past.Edit) bool) (found Edits, err error) {
+	from = s.asStart(from)
 	err = s.withFallback(ctx, cmp.Or(from, to), func(r reader) (again bool, err error) {
 		if a, ok := r.(archive); ok {
 			found, err = a.history(ctx, key, from, to, keep)
@@ -50,7 +59,26 @@ func History(ctx context.Context, s Spec, key string, from, to Moment, keep func
 		}
 		return !from.IsZero() || !to.IsZero(), err
 	})
-	return found, err
+	if err != nil || !found.Further || !to.IsZero() {
+		return found, err
+	}
+	longer, known, err := s.Further(ctx)
+	if !known && err == nil {
+		return found, nil
+	}
+	var all Edits
+	if err == nil {
+		all, err = archive{longer}.history(ctx, key, from, to, keep)
+	}
+	switch {
+	case err == nil:
+		return all, nil
+	case errors.Is(err, ErrNoChanges):
+		found.Further = false
+	case !s.LacksKey(err) && ctx.Err() == nil:
+		s.warn(warning.Shortfall("only etcd's changes are shown, because the archive can't be read: %v", err))
+	}
+	return found, ctx.Err()
 }
 
 // history is History for a source that has all its revisions in one database.
@@ -87,8 +115,55 @@ func (s Spec) history(ctx context.Context, r reader, key string, from, to Moment
 		}
 		found.To = min(found.To, end.Last)
 	}
-	err = found.collect(past.History(ctx, state, key, found.From, found.To), "", keep)
+	if err := found.collect(past.History(ctx, state, key, found.From, found.To), "", keep); err != nil {
+		return found, err
+	}
+	if len(found.List) == 0 && from.IsZero() {
+		kv, err := past.Get(ctx, state, key, found.From)
+		if err != nil {
+			return found, err
+		}
+		if kv != nil && kv.ModRevision > kv.CreateRevision {
+			found.ChangedBefore = kv.ModRevision
+		}
+	}
+	_, live := r.(running)
+	found.Further = live && from.IsZero() && found.From > 1
+	if found.Begin, err = timeOf(ctx, state, state.Prefix, found.From); err == nil {
+		found.End, err = timeOf(ctx, state, state.Prefix, found.To)
+	}
 	return found, err
+}
+
+// timeOf returns the time of a revision, or the zero time if no Lease shows it.
+func timeOf(ctx context.Context, in past.Source, prefix string, revision int64) (at time.Time, err error) {
+	clock, err := past.FindClock(ctx, in, prefix)
+	if err == nil {
+		at, err = clock.TimeOf(ctx, revision)
+	}
+	if errors.Is(err, past.ErrNoClock) || errors.Is(err, past.ErrForgotten) {
+		return time.Time{}, nil
+	}
+	return at, err
+}
+
+// continueInEtcd adds the changes that have not reached the archive.
+func (a archive) continueInEtcd(ctx context.Context, found *Edits, key string, keep func(past.Edit) bool) error {
+	live := a.Etcd.Source
+	floor, head, err := live.Bounds(ctx)
+	if err != nil || head <= found.To {
+		return err
+	}
+	if floor > found.To {
+		a.warn(warning.Shortfall("revisions %d to %d are neither in the archive nor in etcd, so changes may be missing; check the backup: %s",
+			found.To+1, floor, seeTimelines))
+	}
+	if err := found.collect(past.History(ctx, live, key, max(floor, found.To), head), "", keep); err != nil {
+		return err
+	}
+	found.To = head
+	found.End, err = timeOf(ctx, live, a.Prefix, head)
+	return err
 }
 
 func (a archive) history(ctx context.Context, key string, from, to Moment, keep func(past.Edit) bool) (found Edits, err error) {
@@ -101,6 +176,10 @@ func (a archive) history(ctx context.Context, key string, from, to Moment, keep 
 		return found, err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
+	unread, err := l.checkChanges(parts, from, to)
+	if err != nil {
+		return found, err
+	}
 	for i, p := range parts {
 		if p.crossed() {
 			crossing := l.cross(ctx, parts[i-1].Contents, p, key)
@@ -113,10 +192,8 @@ func (a archive) history(ctx context.Context, key string, from, to Moment, keep 
 		if len(segments) == 0 {
 			continue
 		}
-		if first := segments[0]; found.From == 0 && first.Name == p.Cover()[0].Name && (from.revision > 0 && from.revision < int64(first.First) || from.hasTime() && len(p.Bases) > 0 && from.at.Before(p.Bases[0].Time)) {
-			a.notice("note: the archive's changes begin at revision %d, so earlier ones are not shown; the command at reads its bases too", first.First)
-		}
 		found.From, found.To = cmp.Or(found.From, int64(segments[0].First)), int64(segments[len(segments)-1].Last)
+		found.Begin, found.End = cmp.Or(found.Begin, segments[0].Time), segments[len(segments)-1].Time
 		a.announce(segments)
 		err = found.collect(past.ArchivedHistory(ctx, l.Archive, p.Contents, segments, key, a.Keys, scratch), p.Timeline.ID, func(edit past.Edit) bool {
 			return within.has(segment.Change{Revision: segment.Revision(edit.Revision), Lower: edit.At, Upper: edit.At}) && keep(edit)
@@ -128,6 +205,14 @@ func (a archive) history(ctx context.Context, key string, from, to Moment, keep 
 	if found.To == 0 {
 		return found, ErrNoChanges
 	}
+	if a.Etcd != nil && to.IsZero() {
+		if err := a.continueInEtcd(ctx, &found, key, keep); err != nil {
+			return found, err
+		}
+	}
+	if unread != nil && len(found.List) == 0 {
+		a.warn(warning.Shortfall("it is not known whether the object changed before revision %d", unread.First))
+	}
 	return found, ctx.Err()
 }
 
@@ -137,7 +222,7 @@ func (a archive) announce(segments []store.Segment) {
 	for i, s := range segments {
 		size += s.Size
 		if i > 0 && s.First > segments[i-1].Last+1 {
-			a.warn(warning.Advisory("revisions %d to %d are not in the archive, so changes may be missing here; nothing to do", segments[i-1].Last+1, s.First-1))
+			a.warn(warning.Shortfall("revisions %d to %d are not in the archive, so changes may be missing here", segments[i-1].Last+1, s.First-1))
 		}
 	}
 	a.notice("searching %s of changes, %s", etcd.Count(len(segments), "segment"), etcd.Size(size))

@@ -2,6 +2,7 @@ package source
 
 import (
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
@@ -14,7 +15,9 @@ import (
 type Moment struct {
 	latest   bool
 	revision int64
+	bare     bool   // the revision was typed as a mere number
 	deleted  string // the key of BeforeDeletion
+	orKept   bool
 
 	text    string    // as the user wrote it
 	at, now time.Time // both by this machine's clock
@@ -31,11 +34,22 @@ func AtRevision(revision int64) Moment { return Moment{revision: revision} }
 // backup's end.
 func BeforeDeletion(key string) Moment { return Moment{deleted: key} }
 
+// OrKept returns m for a caller that can use less than all of it, and says so to the user. Where an archive lacks the changes,
+// [Open] then gives the last state before it, with State.Kept, and [OpenStretch] begins later, with Stretch.Cut.
+func (m Moment) OrKept() Moment {
+	m.orKept = m.hasTime() || m.revision > 0
+	return m
+}
+
+// RevisionPrefix marks a number as a revision. Only one that may be an age needs it.
+const RevisionPrefix = "rev:"
+
 // ParseMoment reads a revision, or a time in one of the [Forms]. Its error is a [*MomentError].
 func ParseMoment(text string, now time.Time) (Moment, error) {
 	text = string(input.Unquote([]byte(text)))
-	if revision, err := strconv.ParseInt(text, 10, 64); err == nil && revision > 0 {
-		return AtRevision(revision), nil
+	number, marked := strings.CutPrefix(text, RevisionPrefix)
+	if revision, err := strconv.ParseInt(number, 10, 64); err == nil && revision > 0 {
+		return Moment{revision: revision, bare: !marked}, nil
 	}
 	for _, f := range forms {
 		switch at, err := f.parse(text, now); {
@@ -78,6 +92,16 @@ func (m Moment) Reading() string {
 }
 
 func (m Moment) hasTime() bool { return !m.at.IsZero() }
+
+func (m Moment) mayBeAge() bool { return m.bare && m.revision < firstStart }
+
+// describe names a revision or a time in a sentence.
+func (m Moment) describe() string {
+	if m.hasTime() {
+		return stamp(m.at)
+	}
+	return "revision " + strconv.FormatInt(m.revision, 10)
+}
 
 // when returns m for an archive. The zero Moment is its newest state.
 func (m Moment) when() restore.When {

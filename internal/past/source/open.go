@@ -21,7 +21,10 @@ type State struct {
 	End int64
 	// Time is the moment's time, by the cluster's clock if the running etcd is read. It is zero unless the moment is a
 	// time or an age.
-	Time   time.Time
+	Time time.Time
+	// Kept is set if the archive lacks the changes up to the moment. It is the time of the earlier state that was opened
+	// instead. That happens only for [BeforeDeletion] and [Moment.OrKept].
+	Kept   time.Time
 	Prefix string // of all keys: "/registry/"
 
 	close  func() error // nil if nothing is open

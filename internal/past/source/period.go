@@ -35,7 +35,7 @@ func ReadPeriod(ctx context.Context, s Spec, from, to Moment, read func(*Period)
 	if err != nil {
 		return err
 	}
-	l, parts, err := archive{s}.openRange(ctx, from, to)
+	l, parts, err := archive{s}.openRange(ctx, s.asStart(from), to)
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (l *lineage) planPeriod(ctx context.Context, parts []part) (*Period, error)
 	parts = during(parts)
 	last := parts[len(parts)-1]
 	if len(parts) > 1 && !parts[0].from.IsZero() {
-		l.spec.warn(warning.Advisory("this starts after %s, because growth can't be counted across it; for the time before, add --timeline %s",
+		l.spec.warn(warning.Shortfall("this starts after %s, because growth can't be counted across it; for the time before, add --timeline %s",
 			last.entry.what(), parts[len(parts)-2].Timeline.ID))
 		last.from = AtRevision(last.entry.After)
 	}
@@ -72,8 +72,13 @@ func (l *lineage) planPeriod(ctx context.Context, parts []part) (*Period, error)
 		plan: &Plan{ArchivePlan: r.ArchivePlan, Archive: l.Archive, spec: l.spec.Spec, timeline: t},
 	}
 	if base := r.Chain.Base; p.From < int64(base.Info.Floor) {
-		if p.From = min(int64(base.Info.Last), p.To); !last.from.IsZero() {
+		p.From = min(int64(base.Info.Last), p.To)
+		switch young := l.isYoung(last.Contents) && base.Mark == last.Bases[0].Mark; {
+		case last.from.IsZero():
+		case young || last.from == AtRevision(1):
 			l.spec.notice("note: the archive's changes begin later, so this starts at %s, revision %d; nothing to do", stamp(base.Time), p.From)
+		default:
+			l.spec.warn(warning.Shortfall("the archive's changes begin later, so this starts at %s, revision %d", stamp(base.Time), p.From))
 		}
 	}
 	if p.From > p.To {

@@ -30,6 +30,7 @@ type Plan struct {
 
 	spec     Spec
 	timeline *timeline
+	kept     time.Time // see [State]
 }
 
 // PlanArchive finds a moment in s.Archive. The caller closes the plan.
@@ -40,8 +41,8 @@ func PlanArchive(ctx context.Context, s Spec, m Moment) (*Plan, error) {
 	}
 	a := t.spec
 	p := &Plan{Archive: t.Archive, Asked: m.at, spec: s, timeline: t}
-	if err = a.checkNewest(t.contents, m); err == nil {
-		p.ArchivePlan, err = a.planIn(ctx, t, m)
+	if err = a.checkNewest(ctx, t.contents, m); err == nil {
+		p.ArchivePlan, p.kept, err = a.planIn(ctx, t, m)
 	}
 	if clocks, ok := errors.AsType[*restore.ClocksError](err); ok {
 		if len(t.all) > 1 {

@@ -20,6 +20,10 @@ func (a archive) openRange(ctx context.Context, from, to Moment) (*lineage, []pa
 	if err != nil {
 		return nil, nil, err
 	}
+	head, _ := l.end().Latest()
+	if err := cmp.Or(checkUnits(int64(head), from, to), l.checkFirstRevision(from), l.checkEnd(from.at)); err != nil {
+		return nil, nil, errors.Join(err, l.Close())
+	}
 	parts, err := l.parts(ctx, from, to)
 	if err != nil {
 		return nil, nil, errors.Join(err, l.Close())
@@ -72,7 +76,7 @@ func (l *lineage) parts(ctx context.Context, from, to Moment) (parts []part, err
 		if ends[1] != nil && i < last {
 			p.to = Moment{}
 		}
-		if err := l.checkDamage(line[i]); err != nil {
+		if err := l.checkDamage(ctx, line[i]); err != nil {
 			return nil, err
 		}
 		if p.Contents, err = l.genuine(ctx, line[i]); err != nil {
@@ -127,7 +131,7 @@ type rangePlan struct {
 // planRange plans how to read a timeline between two moments. Without a start, the range is at least as long as usual.
 func (t *timeline) planRange(ctx context.Context, from, to Moment, usual time.Duration) (*rangePlan, error) {
 	plan, err := restore.PlanArchive(ctx, t.Archive, t.contents, to.when())
-	if err = errors.Join(err, t.spec.checkNewest(t.contents, to)); err != nil {
+	if err = errors.Join(err, t.spec.checkNewest(ctx, t.contents, to)); err != nil {
 		return nil, err
 	}
 	r := &rangePlan{first: from.revision, end: plan.Chain.Base.Time}

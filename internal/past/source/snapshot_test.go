@@ -44,9 +44,9 @@ func TestSnapshotAtATime(t *testing.T) {
 			notice   string
 			err      error
 		}{
-			"90m": {revision: middle, notice: path + " had revision"},
-			"10m": {revision: last, notice: "warning: " + path + " ends at 2026-07-25T11:00:00Z"},
-			"4h":  {err: past.ErrForgotten},
+			"90m":    {revision: middle, notice: path + " had revision"},
+			"59m50s": {revision: last, notice: path + " had revision"},
+			"4h":     {err: past.ErrForgotten},
 		} {
 			dir, notice := t.TempDir(), ""
 			spec := Spec{Path: path, Notice: func(text command.Text) { notice = text.String() }, Warn: func(w warning.Warning) { notice = w.String() }}
@@ -68,8 +68,8 @@ func TestSnapshotAtATime(t *testing.T) {
 	}
 }
 
-// However soon after the last renewal of a Lease a time is, the changes after that renewal count.
-func TestTimeAfterASnapshotIsItsEnd(t *testing.T) {
+// Just after the last renewal of a Lease, the changes after that renewal count. A later time is not in the snapshot.
+func TestTimeAfterASnapshot(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := cluster.Open(0).Raw()
@@ -78,7 +78,7 @@ func TestTimeAfterASnapshotIsItsEnd(t *testing.T) {
 	etcdtest.Put(t, client, "/registry/secrets/default/db", "{}")
 	cluster.Members[0].Stop()
 	spec := Spec{Path: saveSnapshot(t, cluster.Members[0].Dir), Notice: func(command.Text) {}}
-	for after, want := range map[time.Duration]int64{0: renewed, time.Second: renewed + 1, 10 * time.Second: renewed + 1, time.Hour: renewed + 1} {
+	for after, want := range map[time.Duration]int64{0: renewed, time.Second: renewed + 1, 10 * time.Second: renewed + 1} {
 		m := parsed(t, "1m", noon.Add(after+time.Minute))
 		state, err := Open(t.Context(), spec, m, func(*State) error { return nil })
 		if err != nil || state.Revision != want || state.Close() != nil {
@@ -86,6 +86,16 @@ func TestTimeAfterASnapshotIsItsEnd(t *testing.T) {
 		}
 		if r, err := ForNode(t.Context(), spec, m); err != nil || r.Revision != want || r.Close() != nil {
 			t.Errorf("restoring %s after: %+v, %v; want revision %d", after, r, err, want)
+		}
+	}
+	late := parsed(t, "1m", noon.Add(2*time.Minute))
+	_, reading := Open(t.Context(), spec, late, func(*State) error { return nil })
+	_, sending := ForNode(t.Context(), spec, late)
+	_, restoring := Snapshot(t.Context(), spec, late, t.TempDir())
+	_, salvaging := Snapshot(t.Context(), Spec{DataDir: cluster.Members[0].Dir}, late, t.TempDir())
+	for i, err := range []error{reading, sending, restoring, salvaging} {
+		if ends, ok := errors.AsType[*EndsError](err); !ok || ends.Last != renewed+1 || !ends.End.Equal(noon) {
+			t.Errorf("way %d, a minute after its end: %v", i, err)
 		}
 	}
 }

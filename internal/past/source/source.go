@@ -8,6 +8,9 @@
 // forms of a time are in time.go. find.go looks for an archive that the user has not named, and range.go for its part
 // between two moments.
 //
+// A moment is the one that was asked for, or there is an error: reach.go has those checks. kept.go reads the full backups
+// whose changes are gone.
+//
 // The package prints nothing. Its errors are in errors.go, and the rest goes to Spec.Notice and Spec.Warn.
 package source
 

@@ -18,13 +18,18 @@ const lookBack = time.Hour
 type Stretch struct {
 	*State
 	// First and Last are the revisions of the first and the last change between the moments. Without a moment, they are 0.
-	// For a time after the end of a backup, they are one more than its last revision, or Last is 0.
+	// For a time just after the end of a backup, they are one more than its last revision, or Last is 0.
 	First, Last int64
 	Running     bool // the source is the running etcd
+	Cut         bool // it begins later than was asked for; see [Moment.OrKept]
+
+	timeline *timeline // the first of an archive; nil for other sources
+	baseTime time.Time // of its first base
 }
 
 // OpenStretch is [Open] for what happened between two moments, both included. Either may be zero.
 func OpenStretch(ctx context.Context, s Spec, from, to Moment, read func(*Stretch) error) (stretch *Stretch, err error) {
+	from = s.asStart(from)
 	err = s.withFallback(ctx, from, func(r reader) (again bool, err error) {
 		if stretch, err = s.openStretch(ctx, r, from, to); err != nil {
 			return true, err
@@ -77,6 +82,9 @@ func (s Spec) findEnds(ctx context.Context, stretch *Stretch, from, to Moment) e
 	if err != nil {
 		return err
 	}
+	if err := checkUnits(head, from, to); err != nil {
+		return err
+	}
 	if stretch.Running && from.revision > head+1 {
 		return &OrderError{From: from.revision, To: head}
 	}
@@ -90,6 +98,9 @@ func (s Spec) findEnds(ctx context.Context, stretch *Stretch, from, to Moment) e
 			return found.Revision, err
 		}
 		revision, end, err = s.revisionAt(ctx, stretch, m.at)
+		if err == nil && m.at.Sub(end) > leaseLag {
+			return 0, &EndsError{Backup: "the backup", Asked: m.at, End: end, Last: head}
+		}
 		return revision, err
 	}
 	switch stretch.First, err = revisionOf(from); {
@@ -114,8 +125,27 @@ func (a archive) openStretch(ctx context.Context, from, to Moment) (stretch *Str
 	if err != nil {
 		return nil, err
 	}
-	defer l.Close() //nolint:errcheck // only read
-	parts = a.joinable(during(parts))
+	stretch, err = l.openParts(ctx, a.joinable(during(parts)), to)
+	if stretch == nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	records := stretch.close
+	stretch.close = func() error { return errors.Join(records(), l.Close()) } // EachOlder reads the archive again
+	if err != nil || from.IsZero() {
+		stretch.Cut = false
+		return stretch, err
+	}
+	if stretch.Cut && !from.orKept {
+		return stretch, &BeginsError{Asked: from, First: stretch.First, Time: stretch.baseTime}
+	}
+	return stretch, nil
+}
+
+// openParts opens parts as one source. It begins anew at one whose first changes are gone.
+func (l *lineage) openParts(ctx context.Context, parts []part, to Moment) (stretch *Stretch, err error) {
+	if err := l.checkEnd(to.at); err != nil {
+		return nil, err
+	}
 	for i, p := range parts {
 		if i < len(parts)-1 {
 			p.to = Moment{}
@@ -124,11 +154,14 @@ func (a archive) openStretch(ctx context.Context, from, to Moment) (stretch *Str
 			p.from = AtRevision(max(p.entry.After, int64(p.Bases[0].Info.Floor)))
 		}
 		next, err := (&timeline{l, p.Contents}).openStretch(ctx, p.from, p.to)
-		if stretch == nil {
+		switch {
+		case stretch == nil:
 			stretch = next
-		} else if next != nil {
+		case next != nil && next.Cut:
+			err, stretch = errors.Join(err, stretch.Close()), next
+		case next != nil:
 			err = errors.Join(err, stretch.join(ctx, next, *p.entry))
-			a.notice("note: this reaches back before %s; nothing to do", p.entry.what())
+			l.spec.notice("note: this reaches back before %s; nothing to do", p.entry.what())
 		}
 		if err != nil {
 			return stretch, err
@@ -148,7 +181,7 @@ func (a archive) joinable(parts []part) []part {
 			a.notice("note: what was deleted before %s is left out, because revisions repeat; to read it, add --timeline %s", b.what(), parts[i-1].Timeline.ID)
 			return a.joinable(parts[i:])
 		default:
-			a.warn(warning.Advisory("the deletions after %s are not read, because revisions repeat; to read them, add --timeline %s", b.what(), b.Timeline))
+			a.warn(warning.Shortfall("the deletions after %s are not read, because revisions repeat; to read them, add --timeline %s", b.what(), b.Timeline))
 			parts[i-1].to = endOf(parts[i-1].Contents)
 			return parts[:i]
 		}
@@ -204,18 +237,27 @@ func (t *timeline) openStretch(ctx context.Context, from, to Moment) (*Stretch, 
 		return nil, err
 	}
 	stretch.State = &State{Source: past.Decrypt(records, a.Keys), close: records.Close}
+	stretch.timeline, stretch.baseTime = t, plan.Chain.Base.Time
 	floor, _, err := records.Bounds(ctx)
 	if err == nil && from.hasTime() && stretch.First == 0 { // the base's own history may have it
-		if stretch.First, _, err = a.revisionAt(ctx, stretch, from.at); err == nil {
-			stretch.First++
-		} else if errors.Is(err, past.ErrForgotten) || errors.Is(err, past.ErrNoClock) {
-			stretch.First, err = 1, nil
-		}
+		stretch.First, err = a.firstChangeAfter(ctx, stretch, from.at)
 	}
 	if err == nil && !from.IsZero() && stretch.First < floor {
-		a.warn(warning.Advisory("the archive has the changes only from revision %d on, shortly before %s; what happened earlier is left out",
-			floor, stamp(plan.Chain.Base.Time)))
-		stretch.First = floor
+		stretch.First, stretch.Cut = floor, true
 	}
 	return stretch, err
+}
+
+// firstChangeAfter finds a time in a base's own history. It returns 1 if the Leases don't show that the history has it.
+func (s Spec) firstChangeAfter(ctx context.Context, base past.Source, at time.Time) (int64, error) {
+	revision, end, err := s.revisionAt(ctx, base, at)
+	switch {
+	case errors.Is(err, past.ErrForgotten), errors.Is(err, past.ErrNoClock):
+		return 1, nil
+	case err != nil:
+		return 0, err
+	case at.Sub(end) > leaseLag:
+		return 0, fmt.Errorf("find %s in the archive's full backup: %w", stamp(at), ErrNoTimes)
+	}
+	return revision + 1, nil
 }

@@ -131,7 +131,7 @@ func offered(c *store.Contents) bool {
 
 // checkDamage warns of damage in the chosen timeline, and of newer timelines that can't be restored. If one of those
 // has lost its full backups, the user must choose: the state that they want is probably there.
-func (l *lineage) checkDamage(chosen *store.Contents) error {
+func (l *lineage) checkDamage(ctx context.Context, chosen *store.Contents) error {
 	a, all := l.spec, l.all
 	if n := len(chosen.Damaged); n > 0 {
 		more := ""
@@ -151,7 +151,7 @@ func (l *lineage) checkDamage(chosen *store.Contents) error {
 			continue
 		}
 		sameCluster := store.SameCluster(c.Timeline.Identity.Segment(), chosen.Timeline.Identity.Segment()) == nil
-		if trace, ok := c.Beyond(); ok && trace.Lost && sameCluster && c.Timeline.Damage == nil {
+		if trace, ok := beyond(ctx, c); ok && trace.Lost && sameCluster && c.Timeline.Damage == nil {
 			return &LostTimelineError{Lost: c.Timeline.ID, Older: chosen.Timeline.ID}
 		}
 		a.warn(warning.Advisory("timeline %s may be newer, but has no full backup that can be used; check the archive: %s", c.Timeline.ID, seeDamage))
@@ -161,8 +161,8 @@ func (l *lineage) checkDamage(chosen *store.Contents) error {
 
 // checkNewest warns if the newest state that can be restored is not the newest that the archive knows of. It refuses
 // [Latest] if that state was lost.
-func (a archive) checkNewest(c *store.Contents, m Moment) error {
-	trace, found := c.Beyond()
+func (a archive) checkNewest(ctx context.Context, c *store.Contents, m Moment) error {
+	trace, found := beyond(ctx, c)
 	latest, _ := c.Latest()
 	switch {
 	case !m.when().Latest || !found || latest == 0:

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/clock"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -51,6 +53,7 @@ func specOf(a *store.Archive, timeline store.TimelineID) (Spec, *strings.Builder
 	return Spec{
 		Archive: Archive{Location: filepath.Dir(filepath.Dir(a.Location())), Timeline: timeline},
 		Notice:  func(text command.Text) { notices.WriteString(text.String() + "\n") },
+		Warn:    func(w warning.Warning) { notices.WriteString("warning: " + w.String() + "\n") },
 	}, notices
 }
 
@@ -111,14 +114,38 @@ func TestLatestBesideALostObject(t *testing.T) {
 			switch {
 			case pattern == "timeline.json":
 				told = err == nil && p.Timeline.ID == ids[1] && strings.Contains(notices, "warning:")
-			case pattern == "*.info" && how == "missing": // like an upload that is still running
-				told = err == nil && strings.Contains(notices, "warning: timeline "+string(ids[1]))
 			default:
 				told = errors.Is(err, store.ErrDamaged)
 			}
 			if !told {
 				t.Errorf("%s is %s: %v\n%s", pattern, how, err, notices)
 			}
+		}
+	}
+}
+
+// A full backup without its .info is an upload that is still running, but only for a while.
+func TestLatestBesideAnUnfinishedUpload(t *testing.T) {
+	for name, timeline := range map[string]int{"in the same timeline": 1, "in a newer timeline": 2} {
+		a, ids := twoTimelines(t)
+		began := time.Date(2026, 7, 26, 12, 0, 0, 0, time.UTC)
+		ids = append(ids, store.NewTimelineID(began, 2))
+		if timeline == 2 {
+			if err := a.OpenTimeline(t.Context(), store.Timeline{ID: ids[2], Opened: began, Reason: store.Gap, Parent: ids[1]}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write := func(w io.Writer) error { _, err := w.Write([]byte("x")); return err }
+		if _, _, err := a.PutBase(t.Context(), ids[timeline], store.Mark{Revision: 20, Time: began, Writer: 1}, write); err != nil {
+			t.Fatal(err)
+		}
+		spec, notices := specOf(a, "")
+		p, err := PlanArchive(clock.Shift(t.Context(), time.Until(began.Add(time.Minute))), spec, Latest())
+		if err != nil || p.Close() != nil || !strings.Contains(notices.String(), "warning:") {
+			t.Errorf("a minute later, %s: %v\n%s", name, err, notices)
+		}
+		if _, err := PlanArchive(clock.Shift(t.Context(), time.Until(began.Add(2*time.Hour))), spec, Latest()); !errors.Is(err, store.ErrDamaged) {
+			t.Errorf("two hours later, %s: %v", name, err)
 		}
 	}
 }

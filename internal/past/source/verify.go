@@ -76,7 +76,7 @@ func (o *Opened) Newest(ctx context.Context, s Spec, dir string) (*past.Records,
 	if err != nil {
 		return nil, err
 	}
-	plan, err := l.spec.planIn(ctx, &timeline{l, c}, Moment{})
+	plan, err := l.spec.planExactly(ctx, &timeline{l, c}, Moment{})
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,10 @@ const (
 	gapRevisions = 1000
 )
 
+// pause is enough to end an accident if the next deletion is in another namespace. One command deletes faster, even by the
+// API server's Lease, which shows the time only every 10 seconds.
+const pause = 15 * time.Second
+
 // Object is a deleted object.
 type Object struct {
 	registry.Object
@@ -35,6 +39,9 @@ type Accident struct {
 	At    time.Time `json:"at,omitzero"` // by the cluster's clock
 	// Later means that they are after the end of the backup, and At is that end.
 	Later bool `json:"afterBackup,omitempty"`
+	// Before is set if they were found by comparing older backups. They happened between At and Before, perhaps on different
+	// occasions, and each comes back by its name.
+	Before time.Time `json:"before,omitzero"`
 	// Roots are the missing objects whose owner, namespace and definition are not missing too.
 	Roots []Object `json:"roots"`
 	// Objects is how many are missing, without those that Kubernetes makes by itself.
@@ -73,12 +80,29 @@ func (l *Log) apart(earlier, later int64) bool {
 func (l *Log) inGroups(deletions []*deletion) (groups [][]*deletion) {
 	deletions = slices.SortedStableFunc(slices.Values(deletions), func(a, b *deletion) int { return cmp.Compare(a.began, b.began) })
 	for i, d := range deletions {
-		if i == 0 || l.apart(deletions[i-1].began, d.began) {
+		if i == 0 || l.apart(deletions[i-1].began, d.began) || l.turnsElsewhere(groups[len(groups)-1], d) {
 			groups = append(groups, nil)
 		}
 		groups[len(groups)-1] = append(groups[len(groups)-1], d)
 	}
 	return groups
+}
+
+// turnsElsewhere reports whether a deletion follows a group after a pause, in a namespace that the group has not touched.
+func (l *Log) turnsElsewhere(group []*deletion, d *deletion) bool {
+	if d.home() == "" || l.TimeOf(d.began).Sub(l.TimeOf(group[len(group)-1].began)) <= pause {
+		return false
+	}
+	placed := slices.ContainsFunc(group, func(other *deletion) bool { return other.home() != "" })
+	return placed && !slices.ContainsFunc(group, func(other *deletion) bool { return other.home() == d.home() })
+}
+
+// home returns the namespace that an object is in, that it is, or that has its Helm release. It is empty for other objects.
+func (d *deletion) home() string {
+	if d.is(namespaces) {
+		return d.Name
+	}
+	return cmp.Or(d.Namespace, d.release().namespace)
 }
 
 // Accidents lists the deletions that a filter selects, unless all their objects are back.

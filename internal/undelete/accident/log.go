@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -83,8 +84,9 @@ type Log struct {
 	seen      int64 // up to this revision of the running etcd, all deletions are known
 	compacted bool  // the source has forgotten what was before From
 	ticks     *ticks.Log
-	hooks     []int64     // the revisions at which Helm has created a pre-delete hook
-	deletions []*deletion // in the order in which they began
+	hooks     []int64         // the revisions at which Helm has created a pre-delete hook
+	deletions []*deletion     // in the order in which they began
+	newer     map[string]bool // the keys whose deletions a log of a later time has
 	bytes     int
 }
 
@@ -129,6 +131,19 @@ func Compare(ctx context.Context, then, now past.Source, revision int64, prefix 
 		return nil, err
 	}
 	return l, l.understand(ctx, now, true)
+}
+
+// CompareOlder is [Compare] for a state before those of l. It leaves out the objects that l has, and those that l has left out.
+func (l *Log) CompareOlder(ctx context.Context, then, now past.Source, revision int64) (*Log, error) {
+	older := &Log{source: then, prefix: l.prefix, From: revision, To: revision, ticks: &ticks.Log{}, newer: map[string]bool{}}
+	maps.Copy(older.newer, l.newer)
+	for _, d := range l.deletions {
+		older.newer[d.key] = true
+	}
+	if err := older.compare(ctx, now); err != nil {
+		return nil, err
+	}
+	return older, older.understand(ctx, now, true)
 }
 
 func (l *Log) parse(key string) (registry.Object, bool) {
@@ -280,7 +295,8 @@ func (l *Log) compare(ctx context.Context, now past.Source) (err error) {
 	}
 	want := func(key string) bool {
 		o, ok := l.parse(key)
-		return ok && !transient(o) && !known[key]
+		taken := known[key] || l.newer[key]
+		return ok && !transient(o) && !taken
 	}
 	for lost, err := range past.GoneOrGoing(ctx, past.Join(l.source, now, l.To), l.all(), l.To, l.seen, want) {
 		if err != nil {

@@ -1,0 +1,98 @@
+package pastcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+)
+
+// search makes the list. Without a time, it looks further back until it has found something: in etcd, in the last changes of
+// the archive, and then in its older backups. After an error, the list has what was read before.
+func (u *undeleter) search(ctx context.Context, stretch *source.Stretch) (list deletionList, err error) {
+	list = u.listing(u.deletions.Accidents(u.filter))
+	if u.running && u.looksFurther(list) && u.deletions.From > 1 {
+		archived, err := u.readArchiveToo(ctx)
+		if archived == nil {
+			list.Partial = err != nil
+			return list, err
+		}
+		stretch, list = archived, u.listing(u.deletions.Accidents(u.filter))
+	}
+	if !stretch.Cut && !u.looksFurther(list) {
+		return list, nil
+	}
+	err = u.addOlder(ctx, stretch, &list)
+	list.Partial = stretch.Cut || err != nil
+	if stretch.Cut && len(list.Accidents) == 0 {
+		u.Warn(warning.Shortfall("the archive lacks the changes back to %s, so it is not known whether something was deleted then", u.at))
+	}
+	return list, err
+}
+
+// looksFurther reports whether a list is empty, and the user has not said how far to look.
+func (u *undeleter) looksFurther(list deletionList) bool {
+	return u.at == "" && len(list.Accidents)+len(list.Orphans)+len(list.Begun) == 0
+}
+
+// readArchiveToo makes the archive the source of a list that has found nothing in etcd. It returns nil if none is known, or if
+// the user has given no key for it.
+func (u *undeleter) readArchiveToo(ctx context.Context) (*source.Stretch, error) {
+	before, spec := *u, u.spec
+	further, found, err := spec.Further(ctx)
+	if !found {
+		return nil, err
+	}
+	stretch, err := source.OpenStretch(ctx, further, u.first, u.last, func(stretch *source.Stretch) error { return u.readLog(ctx, stretch) })
+	if err == nil {
+		u.closeThen = func() error { return errors.Join(before.close(), stretch.Close()) }
+		return stretch, nil
+	}
+	*u, u.spec = before, spec
+	if spec.LacksKey(err) {
+		return nil, nil
+	}
+	return nil, fmt.Errorf("look for older deletions: %w", err)
+}
+
+// addOlder adds to a list what the archive's older backups have and the cluster lacks.
+func (u *undeleter) addOlder(ctx context.Context, stretch *source.Stretch, list *deletionList) error {
+	log, filter := u.deletions, u.filter
+	filter.Since, filter.Until = 0, 0
+	return stretch.EachOlder(ctx, u.first, func(older source.Older) (err error) {
+		if log, err = log.CompareOlder(ctx, older.Source, u.client, older.Revision); err != nil {
+			return err
+		}
+		if list.Compared = append(list.Compared, older.Kept); older.Replaced {
+			return nil
+		}
+		found := log.Accidents(filter)
+		for _, a := range found.Accidents {
+			a.At, a.Before = older.Kept, older.Next
+			list.Accidents = append(list.Accidents, a)
+		}
+		list.Orphans, list.Sealed = append(list.Orphans, found.Orphans...), list.Sealed+found.Sealed
+		return nil
+	})
+}
+
+// hintByName says how the objects of an older backup come back.
+func (u *undeleter) hintByName(a accident.Accident) {
+	first := u.again(u.alone(a.Roots[0].Object)...)
+	u.Noticef("%s", command.Textf("hint: bring back each that you need from the older backups by its name: %s", first).With(u.HintFlags))
+}
+
+// flagForArchive returns the flag that is missing for an archive to be read.
+func (u *undeleter) flagForArchive() string {
+	if len(u.spec.Archive.Identities) == 0 {
+		return "the archive's key in --identity,"
+	}
+	if u.at != "" {
+		return "an earlier --at,"
+	}
+	return "--archive"
+}
