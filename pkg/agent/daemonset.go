@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/waiting"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 )
 
@@ -51,6 +52,7 @@ func DaemonSet(o Options) *appsv1.DaemonSet {
 	if o.ServiceAccount != "" && strings.HasPrefix(Flag(*pod, "--archive"), "azblob:") {
 		template.Labels["azure.workload.identity/use"] = "true" // Azure's webhook ignores other pods
 	}
+	addWaiting(pod)
 	filebackup.Add(pod, o.NodeFiles)
 	if o.StoreCA != "" {
 		addStoreCA(&template, o.StoreCA)
@@ -64,6 +66,16 @@ func DaemonSet(o Options) *appsv1.DaemonSet {
 			UpdateStrategy: appsv1.DaemonSetUpdateStrategy{Type: appsv1.RollingUpdateDaemonSetStrategyType},
 		},
 	}
+}
+
+// waitingOnNode is the folder on each node for the changes that wait for the store, so that they outlive the pod.
+const waitingOnNode = "/var/lib/kubectl-etcd-waiting"
+
+func addWaiting(pod *corev1.PodSpec) {
+	host := &corev1.HostPathVolumeSource{Path: waitingOnNode, Type: new(corev1.HostPathDirectoryOrCreate)}
+	pod.Volumes = append(pod.Volumes, corev1.Volume{Name: waiting.Dir, VolumeSource: corev1.VolumeSource{HostPath: host}})
+	c := &pod.Containers[0]
+	c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: waiting.Dir, MountPath: path.Join(Scratch, waiting.Dir)})
 }
 
 func daemon(o Options) corev1.Container {

@@ -29,12 +29,15 @@ type ArchiveOptions struct {
 	Flush time.Duration
 	// ScratchDir is for temporary files: a copy of a base while it is read back, encrypted with a
 	// key that exists only in memory, and changes that wait for the store, encrypted like the
-	// archive. SpoolMax limits the size of the latter; 0 means 1 GiB.
+	// archive. SpoolMax limits the size of the latter; 0 means 1 GiB. If the archive is encrypted,
+	// they stay for the next writer with this folder.
 	ScratchDir string
 	SpoolMax   int64
 	// WaitWhenFull makes Follow stop capturing at SpoolMax, upload what waits once the store is back, and go on with a
 	// base. Otherwise it ends with ErrSpoolFull.
 	WaitWhenFull bool
+	// LastPut limits how long Follow uploads the last changes after its context has ended; 0 means 30 s.
+	LastPut time.Duration
 	// Rate limits the upload of a base, in bytes per second; 0 means no limit.
 	Rate int64
 	// Snapshot configures how a base is streamed. Its Path, Overwrite and Recipients are ignored.
@@ -51,17 +54,19 @@ type ArchiveOptions struct {
 
 // Notice reports something that happened. Usually one field besides Time is set.
 type Notice struct {
-	Time     time.Time
-	Segment  *SegmentNotice
-	Base     *BaseNotice
-	Idle     *segment.Progress
-	Timeline *TimelineNotice
-	Start    *StartNotice
-	Capture  *capture.Event
-	Progress *Event // of a base that is being taken
-	Warning  warning.Warning
-	Err      error // from the store or from a base; it will be retried
-	NoBase   bool  // Err is why a base was not taken
+	Time    time.Time
+	Segment *SegmentNotice
+	// Inherited is a segment that an earlier writer had left, and that is now in the archive, perhaps in an older timeline.
+	Inherited *SegmentNotice
+	Base      *BaseNotice
+	Idle      *segment.Progress
+	Timeline  *TimelineNotice
+	Start     *StartNotice
+	Capture   *capture.Event
+	Progress  *Event // of a base that is being taken
+	Warning   warning.Warning
+	Err       error // from the store or from a base; it will be retried
+	NoBase    bool  // Err is why a base was not taken
 	// Waiting is set with the Err of a segment: the number of segments that wait for the store. Captured is their last
 	// revision.
 	Waiting  int
@@ -110,6 +115,9 @@ type TimelineNotice struct {
 func (o ArchiveOptions) withDefaults() ArchiveOptions {
 	if o.Flush <= 0 {
 		o.Flush = 10 * time.Second
+	}
+	if o.LastPut <= 0 {
+		o.LastPut = 30 * time.Second
 	}
 	if o.SpoolMax <= 0 {
 		o.SpoolMax = 1 << 30

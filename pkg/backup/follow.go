@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/waiting"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
@@ -26,8 +27,6 @@ import (
 var ErrBaseNeeded = errors.New("a full backup is needed first")
 
 const (
-	// lastPut limits how long the last changes are uploaded after the caller ends a capture.
-	lastPut = 30 * time.Second
 	// idleEvery is how often the archive gets a note that nothing has changed.
 	idleEvery = time.Minute
 	// baseRetry is the first pause after a base failed. It doubles up to Every.
@@ -37,6 +36,7 @@ const (
 // TakeBase adds one base to an archive. If there is an AfterBase, it then reports the base and calls that, as Follow does.
 func TakeBase(ctx context.Context, options ArchiveOptions) (*BaseNotice, error) {
 	s := newSession(options)
+	s.uploadWaiting(ctx)
 	if err := s.locate(ctx); err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func TakeBase(ctx context.Context, options ArchiveOptions) (*BaseNotice, error) 
 
 // Follow writes bases and every change to an archive until ctx ends, and then uploads what it has
 // captured. It continues where the archive ends if the cluster still has the same history there;
-// otherwise it opens a new timeline.
+// otherwise it opens a new timeline. What the store doesn't take stays in ScratchDir for the next writer.
 //
 // Errors are ErrSpoolFull, ErrBaseNeeded, store.ErrOtherCluster, capture.ErrEventsWithheld, and any error
 // before the first change.
@@ -61,6 +61,8 @@ func Follow(ctx context.Context, options ArchiveOptions) error {
 	s := newSession(options)
 	for first := true; ; first = false {
 		if err := s.locateAgain(ctx, first); err != nil {
+			s.disinherit()
+			s.uploadWaiting(ctx) // if etcd has lost its data, these are the newest changes that are left
 			return err
 		}
 		err := s.follow(ctx)
@@ -76,7 +78,10 @@ func Follow(ctx context.Context, options ArchiveOptions) error {
 // answer, and while etcd has no Kubernetes cluster.
 func (s *session) locateAgain(ctx context.Context, first bool) error {
 	for {
-		err := s.locate(ctx)
+		err := s.inherit(ctx)
+		if err == nil {
+			err = s.locate(ctx)
+		}
 		if err == nil || first || ctx.Err() != nil || errors.Is(err, ErrBaseNeeded) || errors.Is(err, store.ErrOtherCluster) && !s.identity.none {
 			return err
 		}
@@ -116,6 +121,8 @@ type session struct {
 	parent   *tip // of a new timeline, if another writer may still continue it
 	company  atomic.Pointer[company]
 	up       *uploader
+
+	inherited []*waiting.File // between locate and follow
 }
 
 func newSession(options ArchiveOptions) *session {
@@ -181,14 +188,17 @@ func (s *session) follow(ctx context.Context) error {
 		s.notify(Notice{Warning: warning.Advisory("the newest time in the archive, %s, is in the future: this machine's clock is wrong, or the last writer's was",
 			last.UTC().Format(time.RFC3339))})
 	}
-	s.notify(Notice{Start: &StartNotice{Timeline: s.timeline, Revision: s.tip.point.Revision, Until: s.tip.point.Time, LastBase: s.tip.lastBase}})
-	spool := &spool{dir: s.options.ScratchDir, max: s.options.SpoolMax}
+	s.notify(Notice{Start: &StartNotice{Timeline: s.timeline, Revision: s.tip.stored.Revision, Until: s.tip.stored.Time, LastBase: s.tip.lastBase}})
+	spool := &spool{dir: s.options.ScratchDir, max: s.options.SpoolMax, folder: waiting.In(s.options.ScratchDir, s.options.Archive), warn: s.warn}
 	if s.up != nil && s.up.writer != s.writer { // the last segment may exist under both IDs: see uploader.put
 		s.writer = segment.WriterID(s.options.Random())
 	}
 	s.up = newUploader()
 	s.up.archive, s.up.identity, s.up.writer = s.options.Archive, s.identity.Identity, s.writer
 	s.up.notify = s.notify
+	s.up.inherit(s.inherited, spool)
+	s.inherited = nil
+	defer s.up.leave()
 	rec := &recorder{flush: s.options.Flush, spool: spool, seal: s.options.Archive.SealBody, now: s.options.Now, done: s.up.add}
 	if s.state == decided {
 		s.up.decide(s.timeline, s.tip.before)
@@ -204,6 +214,11 @@ func (s *session) notify(n Notice) {
 }
 
 func (s *session) work(ctx context.Context, rec *recorder) error {
+	if rec.spool.almostFull() { // the first change would end the capture
+		if err := s.up.drain(ctx); err != nil {
+			return err
+		}
+	}
 	take := s.identity.guard(rec.take)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
@@ -214,6 +229,7 @@ func (s *session) work(ctx context.Context, rec *recorder) error {
 	})
 	group.Go(func() error { return s.flush(ctx, rec) })
 	group.Go(func() error { return s.up.run(ctx) })
+	group.Go(func() error { return s.inheritLater(ctx) })
 	if s.options.Every > 0 {
 		group.Go(func() error { return s.bases(ctx) })
 	}
@@ -360,7 +376,7 @@ func (s *session) holdOff() time.Duration {
 	return hold
 }
 
-// finish uploads what was captured. If the caller ended the capture, it does so within lastPut.
+// finish uploads what was captured. If the caller ended the capture, it does so within LastPut.
 func (s *session) finish(ctx context.Context, rec *recorder, err error) error {
 	restarts := s.canRestart(err) && ctx.Err() == nil
 	if sealErr := rec.due(true); sealErr != nil {
@@ -368,23 +384,21 @@ func (s *session) finish(ctx context.Context, rec *recorder, err error) error {
 	}
 	if !restarts {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), lastPut)
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), s.options.LastPut)
 		defer cancel()
 	}
 	if idle, ok := rec.idle(); ok && !s.up.busy() {
 		return errors.Join(err, s.noteIdle(ctx, idle))
 	}
-	if s.up.waiting() == 0 {
-		return err
-	}
-	if s.up.decided() == "" {
-		s.up.discard()
-		return errors.Join(err, errors.New("the captured changes were not uploaded: no base has confirmed their timeline"))
-	}
 	if putErr := s.up.drain(ctx); putErr != nil {
-		n := s.up.waiting()
-		s.up.discard()
-		return errors.Join(err, fmt.Errorf("put the last %s: %w", etcd.Count(n, "segment"), putErr))
+		fate := "the changes are lost once etcd has compacted them"
+		if s.up.keepsAll() {
+			fate = "the changes wait in " + rec.spool.folder.String() + " for the next writer"
+		}
+		return errors.Join(err, fmt.Errorf("put the last %s: %w; %s", etcd.Count(s.up.waiting(), "segment"), putErr, fate))
+	}
+	if s.up.waiting() > 0 {
+		return errors.Join(err, errors.New("the captured changes were not uploaded: no base has confirmed their timeline"))
 	}
 	return err
 }

@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"hash"
 	"io"
-	"os"
 	"sync"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/waiting"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
@@ -17,11 +18,14 @@ import (
 // reached SpoolMax.
 var ErrSpoolFull = errors.New("too many changes wait to be uploaded")
 
-// spool keeps captured changes until they are in the archive. Its files have no name and disappear
-// with the process; they are encrypted like the archive.
+// spool keeps captured changes until they are in the archive. Those of an encrypted archive are in
+// folder, and outlive the process. Others are encrypted with a key in memory, and end with it.
 type spool struct {
-	dir string
-	max int64
+	dir    string
+	folder *waiting.Folder // may be nil
+	max    int64
+	warn   func(warning.Warning)
+	warned sync.Once
 
 	mu   sync.Mutex
 	used int64
@@ -44,27 +48,61 @@ func (s *spool) release(n int64) {
 	s.used -= n
 }
 
-// spoolFile is the body of one segment.
+// almostFull reports whether less than a tenth of max is free.
+func (s *spool) almostFull() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.used > s.max-s.max/10
+}
+
+// notKept warns, once, that a file will end with this process.
+func (s *spool) notKept(err error) {
+	s.warned.Do(func() {
+		s.warn(warning.Advisory("changes that wait for the store may not outlive this writer: %v", err))
+	})
+}
+
+// spoolFile is the body of one segment. It is in either named or scratch.
 type spoolFile struct {
-	spool *spool
-	file  *os.File
-	size  int64
-	sum   hash.Hash
+	spool   *spool
+	named   *waiting.File
+	scratch *tmpfile.Scratch
+	size    int64
+	sum     hash.Hash
 }
 
 func (s *spool) create() (*spoolFile, error) {
-	file, err := tmpfile.Create(s.dir)
-	if err != nil {
+	f := &spoolFile{spool: s, sum: sha256.New()}
+	var err error
+	if s.folder != nil {
+		if f.named, err = s.folder.Create(); err == nil {
+			return f, nil
+		}
+		s.notKept(err)
+	}
+	if f.scratch, err = tmpfile.NewScratch(s.dir); err != nil {
 		return nil, fmt.Errorf("make a spool file: %w", err)
 	}
-	return &spoolFile{spool: s, file: file, sum: sha256.New()}, nil
+	return f, nil
+}
+
+type content interface {
+	io.Writer
+	io.ReaderAt
+}
+
+func (f *spoolFile) content() content {
+	if f.named != nil {
+		return f.named
+	}
+	return f.scratch
 }
 
 func (f *spoolFile) Write(p []byte) (int, error) {
 	if err := f.spool.reserve(int64(len(p))); err != nil {
 		return 0, err
 	}
-	n, err := f.file.Write(p)
+	n, err := f.content().Write(p)
 	f.spool.release(int64(len(p) - n))
 	f.size += int64(n)
 	f.sum.Write(p[:n])
@@ -78,10 +116,46 @@ func (f *spoolFile) body() segment.Body {
 	return segment.Body{Size: f.size, SHA256: segment.Digest(f.sum.Sum(nil))}
 }
 
-func (f *spoolFile) reader() io.Reader { return io.NewSectionReader(f.file, 0, f.size) }
+func (f *spoolFile) reader() io.Reader { return io.NewSectionReader(f.content(), 0, f.size) }
 
+// keep makes the file outlive the process, if that is possible.
+func (f *spoolFile) keep(e *segment.Envelope) {
+	if f.named == nil || f.kept() {
+		return
+	}
+	if err := f.named.Keep(e); err != nil {
+		f.spool.notKept(err)
+	}
+}
+
+func (f *spoolFile) kept() bool { return f.named != nil && f.named.Envelope != nil }
+
+// sync makes a kept file survive a power cut.
+func (f *spoolFile) sync() {
+	if !f.kept() {
+		return
+	}
+	if err := f.named.Sync(); err != nil {
+		f.spool.notKept(err)
+	}
+}
+
+// leave closes the file, and deletes it unless it is kept.
+func (f *spoolFile) leave() {
+	if f.kept() {
+		f.named.Leave()
+		return
+	}
+	f.close()
+}
+
+// close deletes the file.
 func (f *spoolFile) close() {
 	f.spool.release(f.size)
 	f.size = 0
-	_ = tmpfile.Close(f.file) // it has no name, so this deletes it
+	if f.named != nil {
+		f.named.Remove()
+		return
+	}
+	_ = f.scratch.Close() // it has no name, so this deletes it
 }

@@ -21,6 +21,7 @@ func (s *session) locate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	tip.extend(s.inherited)
 	s.tip, s.state, s.parent = tip, decided, nil
 	if s.up == nil || s.up.decided() != tip.timeline.ID { // or else this writer has ended it
 		s.parent = tip
@@ -148,5 +149,5 @@ func (s *session) repair(ctx context.Context, t store.Timeline) {
 // notifyTimeline reports and remembers the timeline that is written to.
 func (s *session) notifyTimeline(t store.Timeline, opened bool) {
 	s.document = t
-	s.options.OnNotice(Notice{Time: s.options.Now(), Timeline: &TimelineNotice{Timeline: t, Opened: opened, Until: s.tip.point.Time}})
+	s.options.OnNotice(Notice{Time: s.options.Now(), Timeline: &TimelineNotice{Timeline: t, Opened: opened, Until: s.tip.stored.Time}})
 }

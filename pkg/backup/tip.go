@@ -18,6 +18,7 @@ type tip struct {
 	timeline store.Timeline // its ID is empty if there is none
 	contents *store.Contents
 	point    capture.Point  // the last captured revision; Revision is 0 if there is none
+	stored   capture.Point  // like point, but without the inherited segments, which the store doesn't have yet
 	before   segment.Digest // digest of the newest segment's envelope; zero if there is none
 	lastBase time.Time      // by its writer's clock
 	// spare is a timeline that was opened to continue this one and has no base yet.
@@ -179,5 +180,6 @@ func tipIn(ctx context.Context, a *store.Archive, contents *store.Contents) (*ti
 	if p.point.Revision == latest && at.After(p.point.Time) {
 		p.point.Time = at
 	}
+	p.stored = p.point
 	return p, nil
 }

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/waiting"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -27,13 +29,15 @@ type uploader struct {
 	writer   segment.WriterID
 	notify   func(Notice)
 	indexer  *store.Indexer // nil before the first upload
+	spool    *spool         // has counted the inherited files
 
-	mu       sync.Mutex
-	timeline store.TimelineID // empty until decide is called
-	before   segment.Digest   // digest of the last segment's envelope
-	last     segment.Revision // last revision that was uploaded
-	queue    []sealedBody
-	changed  chan struct{} // signals a change of queue or timeline
+	mu        sync.Mutex
+	timeline  store.TimelineID // empty until decide is called
+	before    segment.Digest   // digest of the last segment's envelope
+	last      segment.Revision // last revision that was uploaded
+	inherited []*waiting.File  // of earlier writers; they go first, into their own timelines
+	queue     []sealedBody
+	changed   chan struct{} // signals a change of queue or timeline
 }
 
 func newUploader() *uploader { return &uploader{changed: make(chan struct{}, 1)} }
@@ -49,6 +53,7 @@ func (u *uploader) wake() {
 func (u *uploader) add(b sealedBody) {
 	u.mu.Lock()
 	u.queue = append(u.queue, b)
+	u.keep(b)
 	u.mu.Unlock()
 	u.wake()
 }
@@ -57,8 +62,47 @@ func (u *uploader) add(b sealedBody) {
 func (u *uploader) decide(t store.TimelineID, before segment.Digest) {
 	u.mu.Lock()
 	u.timeline, u.before = t, before
+	for _, b := range u.queue {
+		u.keep(b)
+	}
 	u.mu.Unlock()
 	u.wake()
+}
+
+// keep makes a body outlive the process, once its timeline is known. The caller has the lock.
+func (u *uploader) keep(b sealedBody) {
+	if u.timeline != "" {
+		b.file.keep(u.envelope(b, u.timeline))
+	}
+}
+
+func (u *uploader) envelope(b sealedBody, t store.TimelineID) *segment.Envelope {
+	return &segment.Envelope{Identity: u.identity, Timeline: string(t), Writer: u.writer, Summary: b.summary, Body: b.file.body()}
+}
+
+// inherit queues the files of earlier writers. They count towards the spool's limit, so restarts can't fill the disk.
+func (u *uploader) inherit(files []*waiting.File, s *spool) {
+	u.inherited, u.spool = files, s
+	for _, file := range files {
+		s.used += file.Envelope.Body.Size
+	}
+}
+
+// drainInherited uploads the files of earlier writers. Only the goroutine that drains changes their list.
+func (u *uploader) drainInherited(ctx context.Context) error {
+	for len(u.inherited) > 0 {
+		file := u.inherited[0]
+		if err := retry(ctx, u.failed, func(ctx context.Context) error { return putInherited(ctx, u.archive, file) }); err != nil {
+			return err
+		}
+		u.mu.Lock()
+		u.inherited = u.inherited[1:]
+		u.mu.Unlock()
+		u.spool.release(file.Envelope.Body.Size)
+		file.Remove()
+		u.notify(inheritedNotice(file, u.waiting()))
+	}
+	return nil
 }
 
 // next returns the next body to upload.
@@ -74,7 +118,7 @@ func (u *uploader) next() (b sealedBody, t store.TimelineID, before segment.Dige
 func (u *uploader) waiting() int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return len(u.queue)
+	return len(u.inherited) + len(u.queue)
 }
 
 // run uploads bodies as they are added, until ctx ends.
@@ -93,15 +137,16 @@ func (u *uploader) run(ctx context.Context) error {
 
 // drain uploads everything in the queue.
 func (u *uploader) drain(ctx context.Context) error {
+	if err := u.drainInherited(ctx); err != nil {
+		return err
+	}
 	for {
 		body, timeline, before, ok := u.next()
 		if !ok {
 			return nil
 		}
-		e := &segment.Envelope{
-			Identity: u.identity, Timeline: string(timeline), Writer: u.writer,
-			Summary: body.summary, Body: body.file.body(), Before: before,
-		}
+		e := u.envelope(body, timeline)
+		e.Before = before
 		if err := u.put(ctx, timeline, e, body); err != nil {
 			return err
 		}
@@ -123,18 +168,32 @@ func (u *uploader) put(ctx context.Context, timeline store.TimelineID, e *segmen
 		if errors.Is(err, store.ErrExists) {
 			// The object is planted, or it is ours and can't be read now. Go on as another writer: readers compare
 			// neighbors only if they have the same one, so they may then use either copy.
+			u.mu.Lock()
 			u.writer = segment.WriterID(rand.Uint32())
+			u.mu.Unlock()
 			e.Writer = u.writer
 		}
 		return err
 	})
 }
 
-// failed reports that the first body in the queue could not be uploaded.
+// failed reports that the next segment could not be uploaded. The files may now wait for long, so it syncs them.
 func (u *uploader) failed(err error) {
 	u.mu.Lock()
-	n := Notice{Err: err, Waiting: len(u.queue), Captured: u.queue[len(u.queue)-1].summary.Last}
+	n := Notice{Err: err, Waiting: len(u.inherited) + len(u.queue)}
+	if len(u.queue) > 0 {
+		n.Captured = u.queue[len(u.queue)-1].summary.Last
+	} else {
+		n.Captured = u.inherited[len(u.inherited)-1].Envelope.Summary.Last
+	}
+	var kept []sealedBody
+	if u.timeline != "" { // otherwise decide may still change them
+		kept = u.queue
+	}
 	u.mu.Unlock()
+	for _, b := range kept {
+		b.file.sync()
+	}
 	u.notify(n)
 }
 
@@ -176,12 +235,22 @@ func (u *uploader) lastPut() segment.Revision {
 	return u.last
 }
 
-// discard drops what was not uploaded.
-func (u *uploader) discard() {
+// keepsAll reports whether everything that waits will outlive the process.
+func (u *uploader) keepsAll() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for _, b := range u.queue {
-		b.file.close()
+	return !slices.ContainsFunc(u.queue, func(b sealedBody) bool { return !b.file.kept() })
+}
+
+// leave closes what was not uploaded.
+func (u *uploader) leave() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, file := range u.inherited {
+		file.Leave()
 	}
-	u.queue = nil
+	for _, b := range u.queue {
+		b.file.leave()
+	}
+	u.inherited, u.queue = nil, nil
 }

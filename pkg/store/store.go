@@ -72,6 +72,9 @@ func NewArchive(bucket *Bucket, id ArchiveID, keys Keys) (*Archive, error) {
 // ID returns the archive's ID.
 func (a *Archive) ID() ArchiveID { return a.id }
 
+// Encrypts reports whether the objects that are written through a are encrypted.
+func (a *Archive) Encrypts() bool { return a.keys.Encrypts() }
+
 // Location returns the location of the bucket as [Bucket.String] does, with the archive's ID at the end of its path.
 func (a *Archive) Location() string { return a.bucket.below(a.id.String()) }
 

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 )
@@ -17,11 +18,10 @@ import (
 // Scratch is an encrypted temporary file. Its key exists only in memory, so no other process can read the
 // content. Data can only be appended, but read at any offset.
 type Scratch struct {
-	file   *os.File
-	block  cipher.Block
-	out    cipher.Stream
-	size   int64
-	buffer *bytes.Buffer // for Write; a slice would make Scratch incomparable
+	file  *os.File
+	block cipher.Block
+	out   cipher.Stream
+	size  int64
 }
 
 // NewScratch creates a Scratch in dir, or in the system's directory for temporary files if dir is empty.
@@ -36,7 +36,7 @@ func NewScratch(dir string) (*Scratch, error) {
 	if err != nil {
 		return nil, errors.Join(err, Close(file))
 	}
-	return &Scratch{file: file, block: block, out: counterAt(block, 0), buffer: &bytes.Buffer{}}, nil
+	return &Scratch{file: file, block: block, out: counterAt(block, 0)}, nil
 }
 
 // counterAt returns a stream in AES's counter mode that begins at block n. The counter can begin at 0,
@@ -51,10 +51,15 @@ func counterAt(block cipher.Block, n int64) cipher.Stream {
 // memory first, and an etcd on the same disk would wait for all of that at its next sync.
 const writeBackBytes = 4 << 20
 
+// buffers are for Write. They are shared, because thousands of finished files may wait for a store.
+var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
 // Write implements [io.Writer].
 func (s *Scratch) Write(p []byte) (int, error) {
-	s.buffer.Grow(len(p))
-	sealed := s.buffer.AvailableBuffer()[:len(p)]
+	buffer := buffers.Get().(*bytes.Buffer)
+	defer buffers.Put(buffer)
+	buffer.Grow(len(p))
+	sealed := buffer.AvailableBuffer()[:len(p)]
 	s.out.XORKeyStream(sealed, p)
 	n, err := s.file.Write(sealed)
 	if s.size < writeBackBytes && s.size+int64(n) >= writeBackBytes {

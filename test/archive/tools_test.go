@@ -5,7 +5,6 @@ package archive
 import (
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
@@ -33,7 +32,7 @@ func TestToolDiskFull(t *testing.T) {
 	if err := <-f.ended; err == nil {
 		t.Error("a writer that was stopped ended without an error")
 	}
-	if left, _ := os.ReadDir(small); len(left) > 0 {
+	if left := files(t, small); len(left) > 0 {
 		t.Errorf("left in the scratch folder: %v", left)
 	}
 	_, list := a.timelines()

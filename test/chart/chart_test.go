@@ -238,7 +238,7 @@ func TestToolNodeFilesAreOnOnlyForNewAgents(t *testing.T) {
 			args = append(args, undecided)
 		}
 		pod := find[appsv1.DaemonSet](t, render(t, c.values, args...), "DaemonSet").Spec.Template.Spec
-		if got := agent.Flag(pod, "--node-files"); got != c.want || (len(pod.Volumes) > 4) != (c.want == "true") {
+		if got := agent.Flag(pod, "--node-files"); got != c.want || (len(pod.Volumes) > 5) != (c.want == "true") {
 			t.Errorf("%+v: --node-files is %q, with %d volumes", c, got, len(pod.Volumes))
 		}
 	}

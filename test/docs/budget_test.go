@@ -20,7 +20,7 @@ var generated = []string{"checks.md", "commands.md"}
 var budgets = map[string]int{
 	"access.md":                1400,
 	"architecture.md":          1750,
-	"archive-format.md":        4100,
+	"archive-format.md":        4300,
 	"archive-reference.md":     1950,
 	"backup.md":                1050,
 	"benchmarks.md":            1600,

@@ -92,6 +92,7 @@ spec:
             {{- if $v.signKeySecret }}
             - {name: sign-key, mountPath: /writer-key, readOnly: true}
             {{- end }}
+            - {name: waiting, mountPath: /scratch/waiting}
             {{- range $i, $path := $nodePaths }}
             - {name: node-files-{{ $i }}, mountPath: {{ print "/node" $path | quote }}, readOnly: true}
             {{- end }}
@@ -107,6 +108,7 @@ spec:
         {{- with $v.signKeySecret }}
         - {name: sign-key, secret: {secretName: {{ quote . }}, defaultMode: 256}} # 0400
         {{- end }}
+        - {name: waiting, hostPath: {path: /var/lib/kubectl-etcd-waiting, type: DirectoryOrCreate}}
         {{- range $i, $path := $nodePaths }}
         - {name: node-files-{{ $i }}, hostPath: {path: {{ quote $path }}, type: {{ eq $path $flagsFile | ternary "FileOrCreate" "DirectoryOrCreate" }}}}
         {{- end }}

@@ -68,6 +68,7 @@ const (
 	noteEvery   = 2   // the writer adds a note
 	patience    = 7   // without a new note, another agent takes over
 	storeLimit  = 5   // for a request about a note
+	uploadEvery = 3   // a standby tries to upload what a writer has left on its node; less than patience
 	singleEvery = 5   // an agent looks for a writer of 55795600
 	listEvery   = 150 // it checks its place in the notes
 	learnEvery  = 15  // the member list is read again
@@ -88,6 +89,8 @@ type Agent struct {
 	retryAt  time.Time // after its own backup has failed, the others try first
 	proving  chan struct{}
 	admitted bool // the archive is of this cluster
+	// endUploads ends the uploads of a standby; nil if none run.
+	endUploads func()
 
 	mu       sync.Mutex
 	changed  chan struct{} // closed and replaced at each change of the fields below
@@ -131,6 +134,7 @@ func (a *Agent) update(change func()) {
 func (a *Agent) Run(ctx context.Context) (err error) {
 	defer func() {
 		a.stopWriting(ctx, "it is told to stop", release)
+		a.stopUploading()
 		err = errors.Join(err, a.members.close())
 	}()
 	if files := a.options.Files; files != nil { // apart from the backup of etcd, which it must not hold up
@@ -159,6 +163,9 @@ func (a *Agent) step(ctx context.Context) error {
 	if a.turn != nil && a.turn.over() {
 		a.stopWriting(ctx, "its backup has failed", release)
 		a.retryAt = time.Now().Add(a.ticks(2 * patience))
+	}
+	if a.turn == nil {
+		a.startUploading(ctx)
 	}
 	if err := a.learn(ctx); err != nil {
 		return err

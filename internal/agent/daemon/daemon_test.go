@@ -404,7 +404,7 @@ func TestProofIsSkipped(t *testing.T) {
 	}
 	s.start(0, func(o *daemon.Options) { o.Backup.ScratchDir = scratch })
 	r := s.writerOf(s.put())
-	if err := os.Remove(scratch); err != nil {
+	if err := os.RemoveAll(scratch); err != nil {
 		t.Fatal(err)
 	}
 	if proof := s.prove(r, agent.Skipped); !strings.Contains(proof.Reason, "free space") || r.Report().Proofs.Failing() {

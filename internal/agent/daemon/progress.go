@@ -87,6 +87,8 @@ func (p *progress) see(n backup.Notice, now time.Time) {
 			p.writers = append(p.writers, n.Segment.Writer)
 		}
 		p.confirm(p.uploaded, asOf(n.Segment.Summary.LastTime, now))
+	case n.Inherited != nil: // it may be of another timeline, and this agent can't read it back
+		p.waiting, p.failed = n.Inherited.Waiting, trouble{}
 	case n.Idle != nil:
 		p.confirm(n.Idle.Revision, asOf(n.Idle.Time, now))
 	case n.Err != nil:

@@ -75,7 +75,7 @@ func (a *Agent) Handler() *http.ServeMux {
 			http.Error(w, r.Problem, http.StatusServiceUnavailable)
 		}
 	})
-	// A restart doesn't bring back etcd or the store, and would lose the changes that wait. It only helps a loop that hangs.
+	// A restart doesn't bring back etcd or the store, and would end the capture meanwhile. It only helps a loop that hangs.
 	mux.HandleFunc("GET "+agent.LivePath, func(w http.ResponseWriter, _ *http.Request) {
 		a.mu.Lock()
 		still := time.Since(a.looked)

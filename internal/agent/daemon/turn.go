@@ -28,6 +28,7 @@ var errHandedOver = errors.New("the agent has stopped writing")
 func (t *turn) over() bool { return t.ctx.Err() != nil }
 
 func (a *Agent) startWriting(ctx context.Context) {
+	a.stopUploading() // the backup takes those files, and goes on where they end
 	t := &turn{began: time.Now(), sources: a.members.sources(), baseNow: make(chan struct{}, 1)}
 	t.ctx, t.cancel = context.WithCancelCause(ctx)
 	options := a.options.Backup

@@ -67,7 +67,8 @@ Without a client certificate at a terminal, the command offers to use a node's. 
 
 An archive (--archive) holds compressed and encrypted full backups. With --follow it also gets every
 change in between, so that you can restore to any revision. Archives are encrypted with the public key
-given in --recipient. The machine that takes backups never needs the private key.
+given in --recipient. The machine that takes backups never needs the private key. Changes that the
+store doesn't take wait in --scratch-dir, also for the next writer.
 
 The --keep rules and --max-size delete old backups once the new one is verified. Without an archive,
 they delete only the snapshots in this folder that backup has named for the same cluster, with a rule.

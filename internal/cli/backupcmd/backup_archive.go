@@ -135,6 +135,8 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 		switch {
 		case n.Progress != nil:
 			showBackupEvent(progress, *n.Progress)
+		case n.Inherited != nil:
+			progress.Say(inheritedText(n.Inherited))
 		case n.Timeline != nil:
 			progress.Say(timelineText(n.Timeline))
 		case !n.Warning.IsZero():

@@ -32,6 +32,10 @@ func timelineText(n *backup.TimelineNotice) string {
 	return text
 }
 
+func inheritedText(n *backup.SegmentNotice) string {
+	return fmt.Sprintf("stored %s up to revision %d, which an earlier writer had left", etcd.Count(n.Summary.Events, "event"), n.Summary.Last)
+}
+
 // followInto backs up all changes until it is stopped, and logs a line for every event.
 func (o *Options) followInto(ctx context.Context, c *connect.Cluster, options backup.ArchiveOptions) (err error) {
 	log := &FollowLog{Out: render.Raw(o.Out), JSON: o.Format.Structured(), Every: o.Every}
@@ -100,6 +104,11 @@ func (l *FollowLog) see(n backup.Notice) {
 			text += fmt.Sprintf(", %d more wait", n.Segment.Waiting)
 		}
 		l.Line(n.Time, "segment", text, map[string]any{"first": s.First, "last": s.Last, "events": s.Events, "bytes": n.Segment.Bytes, "waiting": n.Segment.Waiting, "until": s.LastTime})
+	case n.Inherited != nil:
+		s := n.Inherited.Summary
+		l.Line(n.Time, "segment", inheritedText(n.Inherited), map[string]any{
+			"first": s.First, "last": s.Last, "events": s.Events, "bytes": n.Inherited.Bytes, "waiting": n.Inherited.Waiting, "until": s.LastTime,
+		})
 	case n.Base != nil:
 		i := n.Base.Info
 		l.Line(n.Time, "base", fmt.Sprintf("revision %d, %s, %s stored as %s, from %s in %s; the next in %s",

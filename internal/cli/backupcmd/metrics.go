@@ -74,6 +74,8 @@ func (m *Metrics) see(n backup.Notice) {
 		m.lastSegment, m.until, m.revision = n.Time, s.LastTime, float64(s.Last)
 		m.events, m.bytes, m.waiting = m.events+float64(s.Events), m.bytes+float64(n.Segment.Bytes), float64(n.Segment.Waiting)
 		m.head = max(m.head, m.revision)
+	case n.Inherited != nil:
+		m.waiting = float64(n.Inherited.Waiting)
 	case n.Base != nil:
 		m.lastBase, m.baseBytes = n.Time, float64(n.Base.Info.StoredSize)
 		m.revision = max(m.revision, float64(n.Base.Info.Last))
