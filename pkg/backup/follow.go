@@ -43,7 +43,7 @@ func TakeBase(ctx context.Context, options ArchiveOptions) (*BaseNotice, error) 
 	if s.tip.point.Revision > 0 {
 		s.state = single // without a watch, only the base can show whether the history is the same
 	}
-	notice, err := s.base().take(ctx)
+	notice, err := s.takeBase(ctx)
 	if err == nil && options.AfterBase != nil {
 		s.timeline = notice.Timeline
 		s.afterBase(ctx, notice)
@@ -298,7 +298,7 @@ func (s *session) bases(ctx context.Context) error {
 				s.identity = id
 			}
 		}
-		notice, err := s.base().take(ctx)
+		notice, err := s.takeBase(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()

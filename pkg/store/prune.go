@@ -21,11 +21,11 @@ func (a *Archive) Prune(ctx context.Context, p *Pruning) error {
 	if p.Empty() {
 		return nil
 	}
-	if err := a.recordHoles(ctx, p); err != nil {
+	if err := a.recordWithRoom(ctx, p); err != nil {
 		return fmt.Errorf("record the revisions to prune: %w", err)
 	}
 	for _, b := range p.Bases {
-		for _, object := range []string{b.name("base") + infoSuffix, a.baseObject(b.Mark, b.Sealed)} {
+		for _, object := range a.baseObjects(b) {
 			if err := a.remove(ctx, p.Timeline, object); err != nil {
 				return err
 			}

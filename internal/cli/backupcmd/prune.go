@@ -112,7 +112,11 @@ func withDamageHint(err error) error {
 }
 
 func viewPruning(s *render.Screen, plan pruning.Plan) {
-	if !plan.Deletes() {
+	switch {
+	case plan.Deletes():
+	case plan.Damage != nil:
+		s.Say(2, s.State("damaged", render.Bad), render.Cell{Text: ": nothing to prune in the timelines that can be read", Tone: render.Strong})
+	default:
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": nothing to prune", Tone: render.Strong})
 	}
 	for _, p := range plan.Timelines {
