@@ -24,6 +24,8 @@ type base struct {
 	writer   segment.WriterID
 	identity identity
 	timeline store.TimelineID
+	// needsWitness refuses a member whose hash no other confirms.
+	needsWitness bool
 	// atLeast is a revision that the timeline already has. A cluster whose head is lower has
 	// another history.
 	atLeast segment.Revision
@@ -62,6 +64,9 @@ var errStore = errors.New("store base")
 func (b *base) tryMember(ctx context.Context, a *attempt, notice **BaseNotice) (*Report, error) {
 	if err := a.candidate.agreement.Err(); err != nil { // the changes may come from another member
 		return nil, fmt.Errorf("%w, so its snapshot can go only into a file", err)
+	}
+	if b.needsWitness && !a.confirmed {
+		return nil, fmt.Errorf("%w, and no other member confirms its data", capture.ErrDisagree)
 	}
 	// Ask the member that streams: another one may be ahead of it, and the base would lack the
 	// difference.

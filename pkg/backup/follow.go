@@ -108,7 +108,7 @@ type session struct {
 	identity identity
 	began    time.Time   // of the last locate
 	reason   error       // why the last capture could not continue
-	disagree atomic.Bool // members hold different data, so no more bases are taken
+	disagree atomic.Bool // members were seen with different data, so each base needs a member that another confirms
 
 	started  time.Time
 	restarts int // of the capture
@@ -154,7 +154,7 @@ func (s *session) canRestart(err error) bool {
 
 // base returns the next base to take.
 func (s *session) base() *base {
-	b := &base{options: s.options, writer: s.writer, identity: s.identity, timeline: s.timeline}
+	b := &base{options: s.options, writer: s.writer, identity: s.identity, timeline: s.timeline, needsWitness: s.disagree.Load()}
 	if s.state != decided {
 		b.compare, b.settle = s.tip.point.Revision, s.settle
 		return b
@@ -288,11 +288,6 @@ func (s *session) bases(ctx context.Context) error {
 			return err
 		}
 		began := s.options.Now()
-		if s.disagree.Load() {
-			s.notify(Notice{Err: fmt.Errorf("no full backup was taken: %w, so it could be wrong", capture.ErrDisagree), NoBase: true})
-			due = began.Add(s.options.Every)
-			continue
-		}
 		if s.identity.none { // Kubernetes may have been installed since
 			if id, err := identify(ctx, s.options); err == nil && id.Cluster == s.identity.Cluster {
 				s.identity = id
