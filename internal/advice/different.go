@@ -21,10 +21,10 @@ func StartToDecide(machines string) Action {
 	return say("start etcd on %s, whose data shows which member is right", machines)
 }
 
-// ChooseData is for different data without a majority. Only the user can see which objects are right.
+// ChooseData is for different data without a majority. Only the user can find out which is right.
 func ChooseData() Action {
-	restore := say("restore the right one: %s", command.New(command.Cluster, "recover", "FILE"))
+	restore := say("restore the file of another node, or an earlier backup, as root on a control plane node: %s", fromBackup)
 	return say("back up every member, one after the other: %s", command.New(command.Cluster, "backup", "--from", "MEMBER")).
-		Then(say("see how each file differs from etcd: %s", command.New(command.Cluster, "diff", "--from-file", "FILE"))).
+		Then(say("see with dmesg which node has had disk errors")).
 		Then(ifRecovers(restore))
 }

@@ -18,8 +18,8 @@ func TestOnlyTheOddMemberMayGo(t *testing.T) {
 		"and one is down":    {[]node{{}, bad, {}, {}, off}, "member remove node1", "node1", "node1"},
 		"two differ":         {[]node{{}, bad, bad, {}, {}}, "member remove node1", "node1node2", ""},
 		"the third is down":  {[]node{{}, bad, off}, "start etcd on node2, whose data shows", "", ""},
-		"there is no third":  {[]node{{}, bad}, "restore the right one", "", ""},
-		"all three disagree": {[]node{{}, bad, bad}, "restore the right one", "", ""},
+		"there is no third":  {[]node{{}, bad}, "restore the file of another node", "", ""},
+		"all three disagree": {[]node{{}, bad, bad}, "restore the file of another node", "", ""},
 	} {
 		f := world{nodes: test.nodes, alarms: []etcd.Alarm{}}.observe(t)
 		all := Evaluate(f.Observation)

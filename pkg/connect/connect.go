@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -102,12 +103,13 @@ type Cluster struct {
 	// compares all of it at any size, and needs a majority.
 	WritesBack bool
 
-	comparing   sync.Mutex
-	compared    map[comparison]etcd.Agreement
-	refused     refusals
-	others      *others // nil unless it was opened by Endpoints
-	closeRelays []func() error
-	notice      func(string)
+	saidDisputed atomic.Bool
+	comparing    sync.Mutex
+	compared     map[comparison]etcd.Agreement
+	refused      refusals
+	others       *others // nil unless it was opened by Endpoints
+	closeRelays  []func() error
+	notice       func(string)
 }
 
 // Open opens all clusters that options describe. A member that can't be opened stays in the list with

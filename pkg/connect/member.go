@@ -155,7 +155,7 @@ func (c *Cluster) CheckMember(ctx context.Context, i int, timeout time.Duration)
 	if agreement == etcd.Outvoted || c.WritesBack {
 		return agreement.Err()
 	}
-	if agreement == etcd.Disputed && c.notice != nil {
+	if agreement == etcd.Disputed && c.notice != nil && !c.saidDisputed.Swap(true) {
 		c.notice(warning.AdvisoryLine("the members have different data, and no majority agrees; this reads %s", c.Members[i].Name))
 	}
 	return nil
