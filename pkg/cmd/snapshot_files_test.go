@@ -296,12 +296,11 @@ func TestBackupKeepsWhatTheRulesSay(t *testing.T) {
 			t.Errorf("backup %d: %+v", i, r)
 		}
 	}
-	named, stderr := take(ownUID, "--keep-last", "1", "-f", "named.db")
-	if len(named.Warnings) != 1 || !strings.Contains(stderr, "warning: the --keep rules were not applied") {
-		t.Errorf("with -f: %+v\n%s", named, stderr)
-	}
-	if _, stderr := site.backUp(t, nil, "--max-size", "1", "-f", "-"); !strings.Contains(stderr, "rules were not applied") {
-		t.Errorf("with -f -:\n%s", stderr)
+	for _, flags := range [][]string{{"--keep-last", "1", "-f", "named.db"}, {"--max-size", "1", "-f", "-"}} {
+		code, _, stderr := runIn(t, nil, slices.Concat([]string{"backup"}, flags, site.reach)...)
+		if code != 1 || !strings.Contains(stderr, "rules were not applied") {
+			t.Errorf("with %q: code %d\n%s", flags, code, stderr)
+		}
 	}
 	left, _ := filepath.Glob("*")
 	if want := slices.Sorted(slices.Values([]string{byHand.Path, foreign.Path, own[3], own[4], "named.db"})); !slices.Equal(left, want) {

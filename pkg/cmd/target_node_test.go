@@ -207,7 +207,7 @@ func TestOnNodeBackupAndLiveRestore(t *testing.T) {
 		}
 	}
 	code, out, errOut = d.run("backup", "-f", file)
-	if code != cli.ExitOK || !strings.HasPrefix(out, "warning: snapshot in "+file) {
+	if code != cli.ExitError || !strings.HasPrefix(out, "warning: snapshot in "+file) {
 		t.Fatalf("exit code %d: %s%s", code, out, errOut)
 	}
 	for _, text := range []string{out, errOut} {

@@ -269,6 +269,7 @@ func (o *Operator) command(ctx context.Context, group []task, last bool) (done b
 		case err != nil:
 			return false, err
 		case !c.Changes() && c.Exit == 0 && o.well():
+		case more && c.Name() == "backup" && savedInDoubt.MatchString(c.Output): // the copy of a sick member ends with 1
 		case c.HandsOn(): // the same command on each node counts once
 			o.commands--
 			return true, o.follow(ctx, c, here)
@@ -297,6 +298,8 @@ func (o *Operator) repairsAtOnce(c judge.Command, here string) bool {
 	tasks := o.plan(offered[0], here)
 	return len(tasks) > 0 && (tasks[0].script != "" || tasks[0].deed != nil && tasks[0].deed.Action == Mend)
 }
+
+var savedInDoubt = regexp.MustCompile(`(?m)^\W*warning: snapshot in `)
 
 // findings is the exit code of a command that has looked, and found something.
 const findings = 3
