@@ -161,7 +161,7 @@ func TestKilledWriter(t *testing.T) {
 		}
 	}
 	// On a slow machine none of them may have completed a base, and the next one is delayed by up to Every.
-	f := a.follow(cluster.Clients(), func(o *backup.ArchiveOptions) { o.Every = time.Second })
+	f := a.follow(cluster.Clients(), func(o *backup.ArchiveOptions) { o.Every, o.ScratchDir = time.Second, scratch })
 	f.base()
 	f.reached(w.puts(t, client, 3))
 	f.stop()
