@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sort"
 	"strconv"
 
@@ -168,6 +169,10 @@ func (d *Database) members(ctx context.Context) ([]etcd.Member, error) {
 	if err != nil {
 		return nil, err
 	}
+	raft, err := d.raftMembers(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var members []etcd.Member
 	for id, value := range values {
 		n, err := strconv.ParseUint(id, 16, 64)
@@ -183,7 +188,9 @@ func (d *Database) members(ctx context.Context) ([]etcd.Member, error) {
 		if err := json.Unmarshal(value, &m); err != nil {
 			return nil, damaged("member %s can't be read: %v", id, err)
 		}
-		members = append(members, etcd.Member{ID: etcd.ID(n), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, Learner: m.IsLearner})
+		// etcd 3.5.12 stores a promotion only in raft's list (server/v3 membership, unsafeSaveMemberToBackend).
+		learner := m.IsLearner && !slices.Contains(raft.Voters, n)
+		members = append(members, etcd.Member{ID: etcd.ID(n), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, Learner: learner})
 	}
 	sort.Slice(members, func(i, j int) bool { return members[i].ID < members[j].ID })
 	return members, nil
