@@ -43,10 +43,11 @@ type Salvaged struct {
 
 // Warnings returns those of Loss and Doubt that are not empty.
 func (s *Salvaged) Warnings() (warnings []warning.Warning) {
-	for _, text := range []string{s.Loss, s.Doubt} {
-		if text != "" {
-			warnings = append(warnings, warning.Advisory("%s", text))
-		}
+	if s.Loss != "" {
+		warnings = append(warnings, warning.Shortfall("%s", s.Loss))
+	}
+	if s.Doubt != "" {
+		warnings = append(warnings, warning.Advisory("%s", s.Doubt))
 	}
 	return warnings
 }

@@ -24,6 +24,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -37,6 +38,7 @@ type applier struct {
 	kv      mvcc.WatchableKV
 	lessor  lease.Lessor
 	apply   apply.UberApplier
+	entry   uint64 // the index of the entry that is being applied, or 0
 }
 
 func newApplier(path string) (*applier, error) {
@@ -95,9 +97,17 @@ func (noRaft) ForceSnapshot()         {}
 
 // applyLog applies the log entries that the database doesn't have yet.
 func applyLog(ctx context.Context, dataDir, logDir string, until int64, path string) (_ *Salvaged, err error) {
-	defer survive(&err, damagedDatabase(snapshot.ErrDamaged))
-	a, err := newApplier(path)
-	if err != nil {
+	var a *applier
+	defer func() { // etcd's code panics if it can't decode something
+		switch cause := recover(); {
+		case cause == nil:
+		case a != nil && a.entry > 0:
+			err = fmt.Errorf("%w: its entry %d can't be applied, and may be from a newer etcd: %v", ErrNoLog, a.entry, cause)
+		default:
+			err = damagedDatabase(fmt.Errorf("%w: etcd's own code fails on it: %v", snapshot.ErrDamaged, cause))
+		}
+	}()
+	if a, err = newApplier(path); err != nil {
 		return nil, err
 	}
 	s, err := a.applyLog(ctx, dataDir, logDir, until)
@@ -128,7 +138,7 @@ func (a *applier) applyLog(ctx context.Context, dataDir, logDir string, until in
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		if entry.GetIndex() <= applied || entry.GetType() != raftpb.EntryNormal || len(entry.Data) == 0 {
+		if entry.GetIndex() <= applied || !isRequest(entry) {
 			continue
 		}
 		if s.Left > 0 || until != 0 && a.kv.Rev() >= until && mayWrite(entry) {
@@ -158,10 +168,32 @@ func (a *applier) knows(member types.ID) bool {
 
 func (a *applier) applyEntry(entry *raftpb.Entry) {
 	a.index.SetConsistentApplyingIndex(entry.GetIndex(), entry.GetTerm())
+	a.entry = entry.GetIndex()
 	apply.Apply(zap.NewNop(), entry, a.apply, wait.New(), membership.ApplyBoth)
+	a.entry = 0
 	if a.index.ConsistentIndex() < entry.GetIndex() {
 		a.index.SetConsistentIndex(entry.GetIndex(), entry.GetTerm())
 	}
+}
+
+// isRequest reports whether an entry is a request of the v3 API. Each start of etcd 3.5 adds one of the old API, which
+// changes no key, and which the applier of 3.7.3 can't decode. Only those have a field 2: the Method of a Request, or the V2
+// of an InternalRaftRequest (api/etcdserverpb of 3.5).
+func isRequest(entry *raftpb.Entry) bool {
+	if entry.GetType() != raftpb.EntryNormal || len(entry.Data) == 0 {
+		return false
+	}
+	for rest := entry.Data; len(rest) > 0; {
+		number, _, size := protowire.ConsumeField(rest)
+		if size < 0 { // the applier reports it
+			return true
+		}
+		if number == 2 {
+			return false
+		}
+		rest = rest[size:]
+	}
+	return true
 }
 
 // mayWrite reports whether an entry may create a revision.

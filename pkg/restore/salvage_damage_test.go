@@ -96,6 +96,9 @@ func TestSalvageOfADamagedDisk(t *testing.T) {
 		if err != nil {
 			continue
 		}
+		if lost := s.Revision < 101; lost && !s.Warnings()[0].IsShortfall() {
+			t.Errorf("%s: writes are lost, and the exit code would be 0", name)
+		}
 		warnings := strings.Join(warning.Strings(s.Warnings()), "\n")
 		if whole := test.warning == ""; (s.Revision == 101) != whole || (warnings == "") != whole || !strings.Contains(warnings, test.warning) {
 			t.Errorf("%s: %+v", name, s)

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"os"
@@ -15,6 +16,7 @@ type DataDir struct {
 	Database string        // the path of its database
 	Members  []etcd.Member // the last member list that this member knew
 	Revision int64         // of the last record in the database; the write-ahead log may have later ones
+	Applied  uint64        // the index of the last entry of that log that the database has
 	Version  string        // of the cluster, such as "3.6.0"; an older etcd can't start on this data
 }
 
@@ -84,6 +86,13 @@ func (d *DataDir) readState(ctx context.Context, r io.ReaderAt, size int64) erro
 		return err
 	}
 	d.Version = string(cluster[clusterVersionKey])
+	meta, err := db.small(ctx, metaBucket)
+	if err != nil {
+		return err
+	}
+	if index := meta["consistent_index"]; len(index) == 8 {
+		d.Applied = binary.BigEndian.Uint64(index)
+	}
 	d.Members, err = db.members(ctx)
 	return err
 }
