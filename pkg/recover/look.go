@@ -37,13 +37,17 @@ type Look struct {
 	// Term and Index are the end of its write-ahead log. They are read only if there is no quorum.
 	Term   uint64 `json:"term,omitempty"`
 	Index  uint64 `json:"index,omitempty"`
-	Damage string `json:"damage,omitempty"` // why its data can't be used
+	Logged int64  `json:"loggedWrites,omitempty"` // committed in that log, and not yet in the database
+	Damage string `json:"damage,omitempty"`       // why its data can't be used
 
 	State    State  `json:"recovery,omitzero"`     // in its last recovery
 	Undoable string `json:"undoable,omitempty"`    // the ID of the last recovery that changed anything
 	Old      int64  `json:"oldRevision,omitempty"` // revision of the data from before that recovery; 0 if there is none
 	New      int64  `json:"newRevision,omitempty"` // revision at which that recovery's data began
 }
+
+// Reaches returns about the revision that the node's data has at least, once its log is applied.
+func (l Look) Reaches() int64 { return l.Revision + l.Logged }
 
 // Look reads what is left on this node. It changes nothing. journal may be nil.
 func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
@@ -91,6 +95,7 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 		reason, _ := n.health(ctx, "exclude=NOSPACE&serializable=true") // etcd may be down
 		l.Corrupt = bytes.Contains(reason, []byte("CORRUPT"))
 		l.Term, l.Index, err = n.damage(ctx)
+		l.Logged, _ = restore.CommittedWrites(n.logOf(n.DataDir), data.Applied) // damage reports a log that can't be read
 	}
 	if err != nil {
 		l.Damage = err.Error()

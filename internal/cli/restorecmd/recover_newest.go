@@ -79,7 +79,7 @@ func (o *recoverOptions) archiveFor(ctx context.Context, nodes []*remote.Node) (
 	left := planning.Survivor{Member: nodes[0].Member}
 	left.Trail, left.Err = remote.TrailOf(ctx, nodes[0]) // even damaged data may name the agent
 	if nodes[0].HasData() {
-		left.Revision = nodes[0].Revision
+		left.Revision = nodes[0].Reaches()
 	} else {
 		left.Trail.Cluster = "" // it may be that of an etcd which has started anew
 	}
@@ -93,7 +93,7 @@ func (o *recoverOptions) findNewestHere(ctx context.Context, journal *recover.Jo
 	if err != nil || look.Damage != "" { // the review refuses damaged data
 		return err
 	}
-	left := planning.Survivor{Member: look.Member, Revision: look.Revision}
+	left := planning.Survivor{Member: look.Member, Revision: look.Reaches()}
 	left.Trail, left.Err = o.Node.Trail(ctx)
 	c, err := o.findNewest(ctx, left)
 	if c.Archive != nil {

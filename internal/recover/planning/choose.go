@@ -46,7 +46,7 @@ func choose(nodes []*remote.Node, r Request, archive *Archive) (Kind, error) {
 		return chooseOld(newestOld(nodes), r)
 	case archive != nil && r.IfNewer && remote.Quorum(nodes) && !remote.Revived(nodes): // the archive may only seem newer, because it was read later
 		return NodeData, nil
-	case archive != nil && r.IfNewer && first.HasData() && first.Revision >= int64(archive.Plan.Revision):
+	case archive != nil && r.IfNewer && first.HasData() && first.Reaches() >= int64(archive.Plan.Revision):
 		return NodeData, nil
 	case archive != nil:
 		return ArchiveState, nil

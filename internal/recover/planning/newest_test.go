@@ -18,6 +18,17 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/stored"
 )
 
+// After a power cut, a database lacks the last writes, and its log has them.
+func TestTheLogCountsAgainstAnArchive(t *testing.T) {
+	for logged, want := range map[int64]Kind{0: ArchiveState, 4: ArchiveState, 5: NodeData} {
+		nodes := twoNodes(50, 40)
+		nodes[0].Logged = logged
+		if got, err := choose(nodes, archiveOnly, archiveAt(10, 55)); got != want || err != nil {
+			t.Errorf("with %d writes in the log: %v, want %v: %v", logged, got, want, err)
+		}
+	}
+}
+
 func TestCompare(t *testing.T) {
 	needs.Unix(t, "the owners of folders")
 	key, err := age.GenerateX25519Identity()
