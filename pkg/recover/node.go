@@ -78,6 +78,9 @@ func (n *Node) CheckFree(size int64) error {
 func (n *Node) home() string { return filepath.Join(n.Kubernetes, "recover") }
 func (n *Node) data() string { return filepath.Join(n.DataDir, "recover") }
 
+// Leftovers returns the folder that a user deletes after a recovery. It has the old data.
+func (n *Node) Leftovers() string { return n.data() }
+
 func (n *Node) fresh() string { return filepath.Join(n.data(), "new") }
 func (n *Node) old() string   { return filepath.Join(n.data(), "old") }
 

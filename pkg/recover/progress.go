@@ -15,7 +15,7 @@ const (
 	sayKubelets = "the API server answers; waiting for the kubelets"
 	sayReturn   = "putting the old data back"
 	sayReturned = "the old data is back in place"
-	sayDone     = "done; once you are sure, delete the old data: rm -rf %s"
+	sayDone     = "the data is in place; keep the old data until the test of the control plane has passed"
 	sayKeep     = "the control plane does not work on %s; keep the old data until it does"
 )
 

@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 const configMaps = "/registry/configmaps/default/"
@@ -102,6 +103,9 @@ func TestRollBack(t *testing.T) {
 		if err := part.wait(t); err != nil || !strings.Contains(part.said.String(), "starting etcd with the old data") {
 			t.Errorf("node%d ends with %v:\n%s", i, err, &part.said)
 		}
+		if said := part.said.String(); strings.Contains(said, "done") || strings.Contains(said, "rm -rf") {
+			t.Errorf("node%d announces the end before the control plane is tested:\n%s", i, said)
+		}
 	}
 	p.wantKeys(configMaps+"after", configMaps+"lost")
 }
@@ -122,6 +126,7 @@ func TestSurvivor(t *testing.T) {
 func TestSurvivorWithABackup(t *testing.T) {
 	t.Parallel()
 	p, snapshot := rollBack(t)
+	p.nodes[0].awaitNewerThan(snapshot)
 	parts := p.interrupt(nil, Options{Survivor: true, Snapshot: snapshot}, Options{}, Options{})
 	for i, part := range parts {
 		if err := part.wait(t); err == nil || !strings.Contains(err.Error(), "has newer data") {
@@ -129,6 +134,22 @@ func TestSurvivorWithABackup(t *testing.T) {
 		}
 	}
 	p.wantNoneStopped(parts)
+}
+
+// awaitNewerThan returns when etcd has written a later revision than a snapshot's to its database.
+func (n *testNode) awaitNewerThan(file string) {
+	n.t.Helper()
+	err := within(n.t.Context(), time.Minute, func() error {
+		backup, err := snapshot.ReadDataDir(n.t.Context(), file)
+		own, failed := snapshot.ReadDataDir(n.t.Context(), database(n.DataDir))
+		if err = errors.Join(err, failed); err == nil && own.Revision <= backup.Revision {
+			return errors.New("the database is not newer")
+		}
+		return err
+	})
+	if err != nil {
+		n.t.Fatal(err)
+	}
 }
 
 // TestBlankSurvivor: the empty cluster that a node has started without its data is not restored.

@@ -305,7 +305,7 @@ func (r *run) sayWaiting(ctx context.Context, plan *Plan) {
 	case own.Phase == Done && len(broken) > 0:
 		r.say(sayKeep, strings.Join(broken, " and "))
 	case own.Phase == Done:
-		r.say(sayDone, command.Quote(r.data()))
+		r.say(sayDone)
 	case own.Phase == Returned:
 		r.say(sayReturned)
 	}
