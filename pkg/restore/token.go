@@ -3,6 +3,8 @@ package restore
 import (
 	"fmt"
 	"regexp"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 )
 
 // pin is what a token says about the first of the members that are built by separate plans. etcd lets all with the same token
@@ -54,7 +56,8 @@ func (p *Plan) follow(first pin, asked int64) error {
 			first.from, contents.Revision, again)
 	}
 	if contents.Hash != first.hash { // harmless if only the history differs
-		p.warn("the token's first member was restored from another backup of revision %d, so its keys, leases or users may differ: %s", first.from, again)
+		p.Warnings = append(p.Warnings, warning.Shortfall(
+			"the token's first member was restored from another backup of revision %d, so its keys, leases or users may differ: %s", first.from, again))
 	}
 	if asked >= 0 && asked != bump {
 		p.warn("the token sets revision %d, not --bump-revision; for another one, %s", first.to, again)

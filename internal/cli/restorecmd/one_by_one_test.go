@@ -106,9 +106,9 @@ func TestMembersRestoredOneByOneHaveOneTimeline(t *testing.T) {
 	if got := restoreOne(t, strings.Join(first.OtherMembers[0].Command[2:], " ")); got.warns("another backup") {
 		t.Errorf("the printed command: %+v", got)
 	}
-	got := restoreOne(t, two+filepath.Join(dir, "b")+" --member b --initial-cluster-token "+first.Plan.Token+" "+filepath.Join(dir, "older"))
-	if !got.warns("another backup of revision 4") {
-		t.Errorf("other keys at the same revision: %+v", got)
+	other := two + filepath.Join(dir, "b") + " --member b --initial-cluster-token " + first.Plan.Token + " " + filepath.Join(dir, "older")
+	if code, said, _ := upkeep(t.Context(), other, nil); code != 1 || !strings.Contains(said, "another backup of revision 4") {
+		t.Errorf("other keys at the same revision: exit code %d\n%s", code, said)
 	}
 	stdout, _ := succeed(t, "restore --latest --out-dir "+filepath.Join(dir, "all")+archive)
 	if _, printed, _ := strings.Cut(stdout, "kubectl etcd recover"); !strings.Contains(printed, "--timeline") {
