@@ -27,7 +27,8 @@ func (s System) SwapSteps(usual []runbook.Step, w Swap) (steps []runbook.Step) {
 		case "stop":
 			steps = append(steps, w.apiServers("stop-apiservers", "Stop every API server", true), on(runbook.Step{
 				ID: "stop", Title: "Stop every member", Commands: []string{s.Stop()},
-				Why: "Do this on all machines before you continue: an etcd that keeps running with the old data is a second cluster.",
+				Why: "Do this on all machines before you continue, also on any that has joined since the backup: " +
+					"an etcd that keeps running with the old data is a second cluster.",
 			}, w.Machines...))
 		case "swap", "swap-log":
 			steps = append(steps, on(step, w.Machines...))

@@ -65,13 +65,14 @@ func (o StepOptions) withDefaults() StepOptions {
 
 // NextSteps returns all steps, in order, that switch a kubeadm cluster to the plan's data
 // directories. Member names must be node names, as with kubeadm. A plan that doesn't build all
-// members has no steps, because all must be switched together.
+// members has no steps, because all must be switched together. joined are the control plane nodes that are known to have
+// no member in the plan: they are only stopped.
 //
 // The static pods' --initial-cluster, --initial-cluster-state and --initial-cluster-token need no
 // change: if the data directory has a log, etcd reads members, IDs and cluster ID from it
 // (server/embed/etcd.go, StartEtcd asks isMemberInitialized; etcdserver/bootstrap.go,
 // bootstrapClusterWithWAL).
-func NextSteps(plan *Plan, options StepOptions) []runbook.Step {
+func NextSteps(plan *Plan, options StepOptions, joined ...string) []runbook.Step {
 	if !plan.Complete() {
 		return nil
 	}
@@ -81,7 +82,7 @@ func NextSteps(plan *Plan, options StepOptions) []runbook.Step {
 	}
 	o := options.withDefaults()
 	w := stepBuilder{
-		plan: plan, StepOptions: o, nodes: names(plan.Members),
+		plan: plan, StepOptions: o, nodes: names(plan.Members), joined: joined,
 		fresh: o.DataDir + "/member.new-" + plan.Token,
 		old:   o.DataDir + "/member.old-" + plan.Token,
 		held:  path.Dir(o.ManifestDir) + "/manifests.held",
@@ -104,7 +105,7 @@ func NextSteps(plan *Plan, options StepOptions) []runbook.Step {
 type stepBuilder struct {
 	StepOptions
 	plan             *Plan
-	nodes            []string
+	nodes, joined    []string
 	fresh, old, held string // directories on a node
 }
 
@@ -114,6 +115,21 @@ func (w stepBuilder) everywhere(s runbook.Step) runbook.Step {
 		s.Where = "node " + w.nodes[0]
 	}
 	return s
+}
+
+// alsoJoined is everywhere for the steps that stop the old cluster. It may have more members than the backup.
+func (w stepBuilder) alsoJoined(s runbook.Step) runbook.Step {
+	s.Where, s.On = "every control-plane node", slices.Concat(w.nodes, w.joined)
+	return s
+}
+
+// joinedNote says what to do with the nodes that get no data.
+func (w stepBuilder) joinedNote() string {
+	which := "any control plane node that has joined since the backup, besides " + strings.Join(w.nodes, ", ")
+	if len(w.joined) > 0 {
+		which = strings.Join(w.joined, ", ") + " and any other control plane node that has joined since the backup"
+	}
+	return " That includes " + which + ". Such a node gets no data: leave it stopped, and afterwards reset it and join it again."
 }
 
 func (w stepBuilder) copy() runbook.Step {
@@ -135,14 +151,16 @@ func (w stepBuilder) copy() runbook.Step {
 }
 
 func (w stepBuilder) stop() runbook.Step {
-	return w.everywhere(runbook.Step{
+	return w.alsoJoined(runbook.Step{
 		ID: "stop", Title: "Stop every API server and every member of this etcd",
 		Commands: []string{
 			"mkdir -p " + command.Quote(w.held),
 			w.moveAway("kube-apiserver"),
 			w.moveAway(w.Manifest),
 		},
-		Why: "Do this on all nodes before you continue: an etcd that keeps running with the old data is a second cluster, and an API server that sees both damages objects. The kubelet stops a static pod when its manifest is gone.",
+		Why: "Do this on all nodes before you continue: an etcd that keeps running with the old data is a second cluster, " +
+			"and an API server that sees both damages objects." +
+			w.joinedNote() + " The kubelet stops a static pod when its manifest is gone.",
 	})
 }
 
@@ -169,7 +187,7 @@ func (w stepBuilder) stopped() runbook.Step {
 	if w.DataDirFlag == "" {
 		check += " On a node that also runs another etcd, such as one for Events, it never succeeds: create the steps with --live instead."
 	}
-	return w.everywhere(runbook.Step{
+	return w.alsoJoined(runbook.Step{
 		ID: "stopped", Title: "Check that they have stopped",
 		Commands: []string{
 			"timeout 180 sh -c " + command.Quote("while pgrep -x kube-apiserver || "+etcd+"; do sleep 1; done"),

@@ -90,6 +90,9 @@ func (o *recoverOptions) recoverHere(ctx context.Context) (err error) {
 	if proof == nil { // another node tests the control plane
 		return o.printOutcome("nodeDone")
 	}
+	if len(proof.Problems) == 0 {
+		o.Noticef("once you are sure, delete the old data on each node: rm -rf %s", command.Quote(o.Node.Leftovers()))
+	}
 	return o.printProof(proof)
 }
 
@@ -128,7 +131,7 @@ func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *
 		return nil, err
 	}
 	if err := rebuild.Settle(ctx, func(text string) { options.Notice(command.Textf("%s", text)) }); err != nil {
-		o.Warn(warning.Advisory("%s", err)) // --rebuild tries it again
+		options.Notice(command.Textf("%s", warning.AdvisoryLine("%s", err))) // --rebuild tries it again
 	}
 	options.Notice(command.Textf("testing the control plane"))
 	return o.prove(ctx, journal)
@@ -151,7 +154,7 @@ func (o *recoverOptions) check(ctx context.Context, journal *recover.Journal) (e
 	if !o.source.hasSource() {
 		return nil
 	}
-	o.source.dryRun = !o.source.spec.NamesArchive() // its size and its members are known only when it has been read
+	o.source.dryRun = true
 	from, err := o.source.open(ctx)
 	if err != nil {
 		return err
@@ -177,7 +180,7 @@ func (o *recoverOptions) check(ctx context.Context, journal *recover.Journal) (e
 	if err := o.review(ctx, journal); err != nil || !o.source.spec.NamesArchive() {
 		return err
 	}
-	return o.source.printArchivePlan(from)
+	return o.source.printArchivePlan(from, func(*render.Screen) {})
 }
 
 // review shows the members of the recovery that this node proposes, and what its snapshot contains, or refuses it.

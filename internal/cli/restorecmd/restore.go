@@ -24,14 +24,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/fit"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/roster"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/unseen"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 const restoreExample = `  # List the snapshots in this folder
@@ -105,7 +103,6 @@ type restoreOptions struct {
 	moment     source.Moment
 	members    []restore.Target // of --initial-cluster
 	targetFlag string           // a given flag that chooses a cluster
-	quota      fit.Quota        // for the plan of an archive
 	gaps       []agents.Gap     // what the backup lacks of the backup agents
 	now        func() time.Time
 }
@@ -253,13 +250,6 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if from.File == nil { // an archive's plan
-		if err := o.checkTargets(found); err != nil {
-			return err
-		}
-		o.quota = found.quota
-		return o.printArchivePlan(from)
-	}
 	stored := roster.Stored(from.File)
 	found.recognise(ctx, from.File, stored)
 	plan, err := o.plan(from, found, stored)
@@ -277,6 +267,9 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if o.dryRun && from.Plan != nil {
+		return o.printArchivePlan(from, func(s *render.Screen) { viewTargets(s, plan, space, o.gaps, o.KubeFlags()) })
+	}
 	if o.dryRun {
 		plan.Snapshot.Path, plan.Snapshot.SHA256 = name, sum
 		return o.Print(render.Object{Kind: "RestorePlan", Name: plan.Token, Value: plan}, func(s *render.Screen) { viewPlan(s, plan, space, o.gaps, o.KubeFlags()) })
@@ -290,7 +283,7 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	for i, built := range report.Built {
 		report.Built[i].Command = withFlags(built.Command, o.ownFlags(built.Target, slices.Concat(found.seats, stored), space))
 	}
-	return o.printReport(report, found, from, space)
+	return o.printReport(ctx, report, found, from, space)
 }
 
 // shownSHA256 returns the snapshot's hash for the output. After changes were applied, no such file exists, and only a
@@ -328,26 +321,6 @@ func (o *restoreOptions) guessesRevision(from *source.Restorable, found running)
 	return from.File.Contents.Kubernetes && !o.bumpGiven && found.highest < from.File.Contents.Revision
 }
 
-// checkTargets refuses the directories and members that the plan would refuse, as far as they are known before an archive is read.
-func (o *restoreOptions) checkTargets(found running) error {
-	options := o.planOptions()
-	options.TargetVersion = "" // the backup's version is not known
-	switch {
-	case len(options.Members) > 0:
-	case len(found.members) > 0:
-		options.Members = found.members
-	case o.member != "":
-		options.Members = []restore.Target{{Name: o.member, PeerURLs: []string{"https://localhost:2380"}}} // only its directory counts
-	default:
-		if entries, _ := os.ReadDir(o.outDir); len(entries) > 0 { // it need not exist
-			o.Warn(warning.Advisory("%s is not empty, and the restore is refused if it has data under a member's name", o.outDir))
-		}
-		return nil
-	}
-	_, err := restore.NewPlan(&snapshot.File{}, options)
-	return err
-}
-
 func (o *restoreOptions) planOptions() restore.Options {
 	options := restore.Options{
 		Members: o.members, Only: o.member, DataDir: o.dataDir, OutDir: o.outDir, Bump: -1,
@@ -359,11 +332,11 @@ func (o *restoreOptions) planOptions() restore.Options {
 	return options
 }
 
-func (o *restoreOptions) printReport(report *restore.Report, found running, from *source.Restorable, space room) error {
+func (o *restoreOptions) printReport(ctx context.Context, report *restore.Report, found running, from *source.Restorable, space room) error {
 	done := restored{
 		Report: *report, Made: from.Made, Undone: from.Loss, Salvaged: from.Salvaged,
-		Others: o.others(&report.Plan, o.sourceArgsElsewhere(from)), Next: o.steps(&report.Plan, found, space), OwnersWay: found.cluster.Owner.Restore,
-		Agents: o.gaps, room: space, way: o.KubeFlags(),
+		Others: o.others(&report.Plan, o.sourceArgsElsewhere(from)), Next: o.steps(ctx, &report.Plan, found, space),
+		OwnersWay: found.cluster.Owner.Restore, Agents: o.gaps, room: space, way: o.KubeFlags(),
 	}
 	if from.Plan != nil {
 		done.Newest = int64(from.Plan.Newest)
@@ -380,7 +353,7 @@ func (o *restoreOptions) printReport(report *restore.Report, found running, from
 
 // steps returns the commands that replace the running cluster's data. Only the running cluster knows where an
 // additional etcd keeps its data: kubeadm's paths are those of the main etcd.
-func (o *restoreOptions) steps(plan *restore.Plan, found running, space room) []runbook.Step {
+func (o *restoreOptions) steps(ctx context.Context, plan *restore.Plan, found running, space room) []runbook.Step {
 	contents, layout := plan.Snapshot.Contents, facts.Layout(found.cluster)
 	switch owned := found.cluster.Owner.Managed && found.cluster.Distro != "kubeadm"; {
 	case owned, found.origin.Known(), !contents.Kubernetes, contents.Partial && layout == nil:
@@ -392,7 +365,7 @@ func (o *restoreOptions) steps(plan *restore.Plan, found running, space room) []
 		layout = &restore.StepOptions{}
 	}
 	o.completeLayout(layout, plan, space)
-	return restore.NextSteps(plan, *layout)
+	return restore.NextSteps(plan, *layout, o.joinedSince(ctx, plan, layout)...)
 }
 
 // completeLayout adds the commands that run on this machine, and the quota. status gets some more flags.

@@ -118,11 +118,11 @@ func TestStepsOfEventsNeedTheRunningCluster(t *testing.T) {
 	plan := clitest.KubeadmPlan()
 	s, _, _ := clitest.NewSession(nil)
 	o := &restoreOptions{Target: cli.NewTarget(s)}
-	if steps := o.steps(&plan, running{}, room{}); len(steps) == 0 {
+	if steps := o.steps(t.Context(), &plan, running{}, room{}); len(steps) == 0 {
 		t.Error("no steps for a whole Kubernetes")
 	}
 	plan.Snapshot.Contents.Partial = true
-	if steps := o.steps(&plan, running{}, room{}); len(steps) > 0 {
+	if steps := o.steps(t.Context(), &plan, running{}, room{}); len(steps) > 0 {
 		t.Errorf("steps for the events: %+v", steps[0])
 	}
 	got := drawRestore(t, func(screen *render.Screen) { viewRestore(screen, restored{Report: restore.Report{Plan: plan}}) })

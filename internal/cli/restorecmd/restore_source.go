@@ -12,7 +12,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -93,7 +92,7 @@ func (o *restoreOptions) completeSource(args []string) (err error) {
 	return nil
 }
 
-// open builds the snapshot to restore, on the target's disk. With --dry-run, an archive is only read.
+// open builds the snapshot to restore, on the target's disk. A dry run does too, so that it refuses the same.
 func (o *restoreOptions) open(ctx context.Context) (*source.Restorable, error) {
 	dir := restore.WorkDir(o.outDir + o.dataDir) // one of them is empty
 	if o.dryRun {
@@ -150,7 +149,8 @@ type archivePlan struct {
 	Undone *restore.LossReport `json:"undone"`
 }
 
-func (o *restoreOptions) printArchivePlan(from *source.Restorable) error {
+// printArchivePlan ends a dry run. more adds the lines about the targets.
+func (o *restoreOptions) printArchivePlan(from *source.Restorable, more func(*render.Screen)) error {
 	p := from.Plan
 	plan := archivePlan{
 		p.Archive.Location(), string(p.Timeline.ID), int64(p.Revision), int64(p.Chain.Base.Info.Last), len(p.Chain.Segments),
@@ -159,11 +159,8 @@ func (o *restoreOptions) printArchivePlan(from *source.Restorable) error {
 	return o.Print(render.Object{Kind: "ArchiveRestorePlan", Name: plan.Timeline, Value: plan}, func(s *render.Screen) {
 		s.Line(render.Cell{Text: fmt.Sprintf("plan: restore revision %d", p.Revision), Tone: render.Strong})
 		viewMoment(s, p, o.now())
-		if from.File == nil {
-			views.Fact(s, "size", "the base has %s", o.quota.Describe(p.Chain.Base.Info.Size))
-			views.Fact(s, "unchecked", "the restored size, the members' names and their hash: only the real run builds the database")
-		}
 		o.viewUndone(s, p, from.Loss)
+		more(s)
 		s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
 	})
 }

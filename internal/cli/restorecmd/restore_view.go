@@ -71,6 +71,11 @@ func viewFound(s *render.Screen, files []found, flags command.Flags) error {
 // viewPlan shows what would be restored, and where.
 func viewPlan(s *render.Screen, p *restore.Plan, space room, gaps []agents.Gap, way []string) {
 	s.Line(render.Cell{Text: "plan: restore " + p.Snapshot.Path, Tone: render.Strong})
+	viewTargets(s, p, space, gaps, way)
+	s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
+}
+
+func viewTargets(s *render.Screen, p *restore.Plan, space room, gaps []agents.Gap, way []string) {
 	viewSource(s, p)
 	views.Fact(s, "size", "%s", space.quota.Describe(space.size))
 	for _, t := range p.Build {
@@ -79,7 +84,6 @@ func viewPlan(s *render.Screen, p *restore.Plan, space room, gaps []agents.Gap, 
 	views.Fact(s, "disk", "needs up to %s", render.Bytes(p.DiskBytes))
 	views.Warnings(s, p.Warnings)
 	viewAgents(s, gaps, way)
-	s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
 }
 
 // viewSource shows the lines that plan and result have in common.

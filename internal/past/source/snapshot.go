@@ -16,9 +16,9 @@ import (
 
 // Restorable is a verified snapshot of a moment, and how it came about.
 type Restorable struct {
-	File     *snapshot.File // nil for an archive from [Preview]
-	Label    string         // to show in place of the path, if File is a temporary file
-	Revision int64          // of the moment; 0 if it is all of a snapshot file or a data directory
+	File     *snapshot.File
+	Label    string // to show in place of the path, if File is a temporary file
+	Revision int64  // of the moment; 0 if it is all of a snapshot file or a data directory
 	// ID recognizes a snapshot file when a command runs again: it is the hash of the user's file.
 	ID string
 
@@ -37,16 +37,8 @@ func Snapshot(ctx context.Context, s Spec, m Moment, dir string) (*Restorable, e
 	return build(func(r *Restorable) error { return s.backup().snapshot(ctx, m, dir, r) })
 }
 
-// Preview is [Snapshot] for a dry run. Of an archive, it makes the plan and reads its objects, but builds no file.
+// Preview is [Snapshot] for a dry run. It makes no copy of a snapshot file that it can read in place.
 func Preview(ctx context.Context, s Spec, m Moment, dir string) (*Restorable, error) {
-	if a, ok := s.backup().(archive); ok {
-		return build(func(r *Restorable) error {
-			if err := a.plan(ctx, m, r); err != nil {
-				return err
-			}
-			return r.Plan.WithBase(ctx, func() error { return r.Plan.readThrough(ctx) })
-		})
-	}
 	if f, ok := s.backup().(file); ok {
 		return build(func(r *Restorable) error { return f.inPlace(ctx, m, dir, r) })
 	}
