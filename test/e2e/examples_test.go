@@ -165,7 +165,8 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd recover --rebuild --ssh root@new --identity archive-key.txt --latest": {
 		exit: 2},
 	"kubectl etcd history deployment/web -n shop --archive archive --identity archive-key.txt --since 1d": {
-		says: "no change of deployment shop/web"},
+		exit: 1, says: "no change of deployment shop/web between"}, // the archive is younger than a day
+	"kubectl etcd tail --archive archive --identity archive-key.txt --since 30h --until 20h --resource events": {exit: 1},
 	"kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A": {
 		says: "kube-apiserver-node0"},
 	// There is no terminal to confirm at, and there was no recovery.

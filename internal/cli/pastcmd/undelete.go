@@ -37,7 +37,7 @@ const undeleteExample = `  # What was deleted in the last minutes? No backup is 
   kubectl etcd undelete deployments -l app=web -n shop
   kubectl etcd undelete --manifest app.yaml
 
-  # Deleted longer ago: from an archive, or from a snapshot file
+  # Deleted longer ago: from an archive with its older full backups, or from a snapshot file
   kubectl etcd undelete namespace/shop --archive archive --identity archive-key.txt
   kubectl etcd undelete namespace/shop --from-file snapshot.db`
 
