@@ -40,8 +40,11 @@ func TestHistoryOfANamespace(t *testing.T) {
 	if code, _, stderr := upkeep(t.Context(), "keygen -f "+key, nil); code != cli.ExitOK {
 		t.Fatal(stderr)
 	}
-	for flags, noted := range map[string]bool{"": false, "--identity " + key: true, "--since 2 --identity " + key: false} {
-		if code, _, stderr := upkeep(t.Context(), "history ns/shop "+flags, reach); code != cli.ExitOK || strings.Contains(stderr, "only what etcd remembers") != noted {
+	if _, err := raw.Compact(t.Context(), 2); err != nil {
+		t.Fatal(err)
+	}
+	for flags, note := range map[string]string{"": "only what etcd remembers", "--identity " + key: "no archive is read"} {
+		if code, _, stderr := upkeep(t.Context(), "history ns/shop "+flags, reach); code != cli.ExitOK || !strings.Contains(stderr, note) {
 			t.Errorf("%q: code %d, %s", flags, code, stderr)
 		}
 	}

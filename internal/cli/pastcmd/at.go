@@ -72,7 +72,7 @@ func NewAtCommand(s *cli.Session) *cobra.Command {
 	}
 	c.Flags().BoolVar(&o.serve, "serve", false, "print the path of a kubeconfig, and serve that time until Ctrl-C")
 	c.Flags().StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` that kubectl uses if the command names none (default from the context)")
-	o.addSource(c.Flags(), "snapshot `FILE` to read; a time after it means its end")
+	o.addSource(c.Flags(), "snapshot `FILE` to read; it contains the minutes before it")
 	declareAt(s, c)
 	return c
 }

@@ -158,6 +158,56 @@ func TestHistoryReadsEverySource(t *testing.T) {
 	s.says(1, "history cm/settings", "1 → 2", "neither in the archive nor in etcd")
 }
 
+// etcd may remember more than an archive that has just begun.
+func TestHistoryBesideAYoungArchive(t *testing.T) {
+	s := newStage(t)
+	const settings = "configmaps/default/settings"
+	s.put(settings, `/"data": {"v": "1"}`)
+	s.compact()
+	s.put(settings, `/"data": {"v": "2"}`)
+	s.put("configmaps/default/other")
+	archive := s.newArchive()
+	s.capture(archive, s.remove("configmaps/default/other"))
+	s.environment[cli.ArchiveEnv] = archive
+	s.says(0, "history cm/settings", "1 → 2")
+	s.says(cli.ExitUsage, "history cm/settings --since 5000", "is after the end")
+}
+
+func TestChangesThatTheArchiveLacks(t *testing.T) {
+	s := newStage(t)
+	for _, name := range []string{"a", "b", "c"} {
+		s.put("configmaps/default/" + name)
+	}
+	archive, _ := s.nextDay()
+	first := s.remove("configmaps/default/a")
+	s.capture(archive, first)
+	s.remove("configmaps/default/b")
+	s.nextDay()
+	last := s.remove("configmaps/default/c")
+	s.capture(archive, last)
+	for _, line := range []string{"tail", "history cm/b"} {
+		line += " --archive " + archive
+		s.says(1, line, "are not in the archive")
+		s.says(1, fmt.Sprint(line, " --since ", first+1), "are not in the archive")
+		s.says(0, fmt.Sprint(line, " --since ", last))
+		s.says(1, fmt.Sprint(line, " --since ", last, " --until ", last+100), "are not in the archive")
+		s.says(1, fmt.Sprint(line, " --since ", last+100), "no changes after")
+	}
+	s.says(0, "undelete cm/b --archive "+archive+atOnce, "the last backup before the deletion")
+	s.neverSays(s.says(1, fmt.Sprint("undelete -n other --at ", first, " --archive ", archive), "have a gap"), "nothing is missing")
+}
+
+func TestChangesBeforeAKeptBase(t *testing.T) {
+	s := newStage(t)
+	s.put("configmaps/default/a")
+	archive, after := s.nextDay()
+	s.nextDay()
+	s.capture(archive, s.remove("configmaps/default/a"))
+	for _, line := range []string{"tail", "history cm/a"} {
+		s.says(1, line+" --since "+after+" --archive "+archive, "delete", "warning: ")
+	}
+}
+
 func TestManifestFileThatCannotBeRead(t *testing.T) {
 	s := newStage(t)
 	dir := t.TempDir()

@@ -34,6 +34,7 @@ type deletionList struct {
 	accident.Listing
 
 	backup bool
+	gap    bool      // see [source.Stretch]
 	now    time.Time // by the cluster's clock; zero for a backup
 }
 
@@ -142,8 +143,7 @@ func viewDeletions(s *render.Screen, list deletionList) {
 		s.Text(0, nothingFound(list), render.Strong)
 	}
 	if list.Partial && len(list.Accidents) > 0 {
-		since, until := list.period()
-		s.Text(0, fmt.Sprintf("only the changes from %s to %s were read", since, until), render.Warn)
+		s.Text(0, list.limits(), render.Warn)
 	}
 	if n := len(list.Compared); n > 0 {
 		s.Text(0, fmt.Sprintf("older deletions were looked for in %s back to %s; what existed only between two of them is not known",
@@ -177,12 +177,21 @@ func (list deletionList) period() (since, until string) {
 	return render.Time(list.Begin), render.Time(list.End)
 }
 
+// limits says what a partial list has read.
+func (list deletionList) limits() string {
+	since, until := list.period()
+	if list.gap {
+		return fmt.Sprintf("the changes from %s to %s have a gap", since, until)
+	}
+	return fmt.Sprintf("only the changes from %s to %s were read", since, until)
+}
+
 // nothingFound says that no accident was found, and in which time.
 func nothingFound(list deletionList) string {
 	since, until := list.period()
 	switch {
 	case list.Partial:
-		return fmt.Sprintf("no deletion was found, but only the changes from %s to %s were read", since, until)
+		return "no deletion was found, but " + list.limits()
 	case list.backup:
 		return fmt.Sprintf("nothing is missing that the backup has from %s to %s", since, until)
 	}

@@ -23,13 +23,13 @@ func (u *undeleter) search(ctx context.Context, stretch *source.Stretch) (list d
 		}
 		stretch, list = archived, u.listing(u.deletions.Accidents(u.filter))
 	}
-	if !stretch.Cut && !u.looksFurther(list) {
-		return list, nil
+	if stretch.Cut || u.looksFurther(list) {
+		err = u.addOlder(ctx, stretch, &list)
 	}
-	err = u.addOlder(ctx, stretch, &list)
-	list.Partial = stretch.Cut || err != nil
-	if stretch.Cut && len(list.Accidents) == 0 {
-		u.Warn(warning.Shortfall("the archive lacks the changes back to %s, so it is not known whether something was deleted then", u.at))
+	lacks := stretch.Cut || stretch.Gap
+	list.Partial, list.gap = lacks || err != nil, stretch.Gap
+	if lacks && u.at != "" && len(list.Accidents) == 0 {
+		u.Warn(warning.Shortfall("the archive lacks changes since %s, so it is not known whether something was deleted", u.at))
 	}
 	return list, err
 }
@@ -40,7 +40,7 @@ func (u *undeleter) looksFurther(list deletionList) bool {
 }
 
 // readArchiveToo makes the archive the source of a list that has found nothing in etcd. It returns nil if none is known, or if
-// the user has given no key for it.
+// it can't be read.
 func (u *undeleter) readArchiveToo(ctx context.Context) (*source.Stretch, error) {
 	before, spec := *u, u.spec
 	further, found, err := spec.Further(ctx)
@@ -53,8 +53,8 @@ func (u *undeleter) readArchiveToo(ctx context.Context) (*source.Stretch, error)
 		return stretch, nil
 	}
 	*u, u.spec = before, spec
-	if spec.LacksKey(err) {
-		return nil, nil
+	if spec.Unread(err) == nil {
+		return nil, ctx.Err()
 	}
 	return nil, fmt.Errorf("look for older deletions: %w", err)
 }

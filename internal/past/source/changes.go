@@ -30,10 +30,15 @@ func Changes(ctx context.Context, s Spec, from, to Moment, each func(segment.Cha
 	}
 	for _, p := range parts {
 		if p.crossed() {
-			s.notice("note: here is %s, after revision %d; the changes go on in timeline %s; nothing to do", p.entry.what(), p.entry.Before, p.Timeline.ID)
+			s.notice("note: here is %s, after revision %d; the changes go on in timeline %s", p.entry.what(), p.entry.Before, p.Timeline.ID)
+		}
+		if p.crossed() && !p.entry.Restored {
+			s.warnOfGap(p.entry.Before+1, p.entry.After)
 		}
 		within := p.bounds()
-		err := eachChange(ctx, l.Archive, p.Timeline.ID, within.choose(p.Cover(), time.Now()), func(change segment.Change) error {
+		segments := within.choose(p.Cover(), time.Now())
+		s.checkGaps(segments)
+		err := eachChange(ctx, l.Archive, p.Timeline.ID, segments, func(change segment.Change) error {
 			if !within.has(change) {
 				return nil
 			}

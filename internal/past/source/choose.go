@@ -34,8 +34,8 @@ func (l *lineage) at(ctx context.Context, m Moment) (c *store.Contents, err erro
 	if err != nil {
 		return nil, err
 	}
-	if why := l.aside[c]; why != "" {
-		l.spec.warn(warning.Advisory("that state is in timeline %s, which is %s; check that you mean it: %s", c.Timeline.ID, why, seeTimelines))
+	if l.aside[c] != "" { // the number may be of the cluster's own history, which the archive lacks
+		return nil, l.several(m.describe(), []*store.Contents{c, l.end()})
 	}
 	return c, l.checkDamage(ctx, c)
 }

@@ -67,9 +67,16 @@ func (s Spec) Further(ctx context.Context) (_ Spec, found bool, err error) {
 	return s, true, nil
 }
 
-// LacksKey reports whether an error only says that the archive is encrypted, and the user has given no key.
-func (s Spec) LacksKey(err error) bool {
-	return errors.Is(err, store.ErrSealed) && len(s.Archive.Identities) == 0
+// Unread returns the error of the archive of [Spec.Further], if it should fail the command. Without a key, the user has not
+// asked for that archive, so there is at most a note.
+func (s Spec) Unread(err error) error {
+	if len(s.Archive.Identities) > 0 {
+		return err
+	}
+	if !errors.Is(err, store.ErrSealed) {
+		s.notice("note: the archive is left out, because it can't be read: %v", err)
+	}
+	return nil
 }
 
 // forgot reports whether an error may be due to etcd's history being too short. A missing deletion of an object that

@@ -71,11 +71,11 @@ func History(ctx context.Context, s Spec, key string, from, to Moment, keep func
 		all, err = archive{longer}.history(ctx, key, from, to, keep)
 	}
 	switch {
-	case err == nil:
+	case err == nil && (all.From <= found.From || len(all.Breaks) > 0):
 		return all, nil
-	case errors.Is(err, ErrNoChanges):
+	case err == nil, errors.Is(err, ErrNoChanges): // etcd remembers more than the archive has
 		found.Further = false
-	case !s.LacksKey(err) && ctx.Err() == nil:
+	case ctx.Err() == nil && s.Unread(err) != nil:
 		s.warn(warning.Shortfall("only etcd's changes are shown, because the archive can't be read: %v", err))
 	}
 	return found, ctx.Err()
@@ -95,6 +95,8 @@ func (s Spec) history(ctx context.Context, r reader, key string, from, to Moment
 	case from.IsZero():
 	case state.Revision < found.From:
 		return found, fmt.Errorf("%w: its history begins at revision %d", past.ErrForgotten, found.From)
+	case state.Revision > found.To+1:
+		return found, &OrderError{From: state.Revision, To: found.To}
 	case state.Revision > found.To:
 		found.From = found.To
 	case from.revision > 0: // with the change of that revision
@@ -183,6 +185,9 @@ func (a archive) history(ctx context.Context, key string, from, to Moment, keep 
 	for i, p := range parts {
 		if p.crossed() {
 			crossing := l.cross(ctx, parts[i-1].Contents, p, key)
+			if !crossing.Restored && crossing.Effect != "none" {
+				a.warnOfGap(crossing.Before+1, crossing.After)
+			}
 			crossing.Next = len(found.List)
 			found.Breaks = append(found.Breaks, crossing)
 			found.From, found.To = cmp.Or(found.From, crossing.Before), crossing.After
@@ -219,12 +224,10 @@ func (a archive) history(ctx context.Context, key string, from, to Moment, keep 
 // announce says which segments are searched.
 func (a archive) announce(segments []store.Segment) {
 	size := int64(0)
-	for i, s := range segments {
+	for _, s := range segments {
 		size += s.Size
-		if i > 0 && s.First > segments[i-1].Last+1 {
-			a.warn(warning.Shortfall("revisions %d to %d are not in the archive, so changes may be missing here", segments[i-1].Last+1, s.First-1))
-		}
 	}
+	a.checkGaps(segments)
 	a.notice("searching %s of changes, %s", etcd.Count(len(segments), "segment"), etcd.Size(size))
 }
 

@@ -116,6 +116,20 @@ func (l *lineage) checkChanges(parts []part, from, to Moment) (unread *BeginsErr
 	if err := l.checkEnd(to.at); err != nil {
 		l.spec.warn(warning.Shortfall("%v", err))
 	}
+	var highest int64
+	for _, p := range parts {
+		last, _ := p.Latest()
+		if n := len(p.Cover()); n > 0 { // they may lack a base
+			last = max(last, p.Cover()[n-1].Last)
+		}
+		highest = max(highest, int64(last))
+	}
+	if from.revision > highest+1 {
+		return nil, ErrNoChanges
+	}
+	if to.revision > highest {
+		l.spec.warnOfGap(highest+1, to.revision)
+	}
 	begins, young := l.missingStart(parts, from)
 	switch {
 	case begins == nil:
@@ -181,4 +195,17 @@ func beyond(ctx context.Context, c *store.Contents) (store.Trace, bool) {
 		trace.Lost = clock.Of(ctx)().Sub(c.UncommittedMarks[i].Time) > longestUpload
 	}
 	return trace, found
+}
+
+// checkGaps reports a shortfall for the changes that are missing between segments.
+func (s Spec) checkGaps(segments []store.Segment) {
+	for i := 1; i < len(segments); i++ {
+		if before, first := segments[i-1].Last, segments[i].First; first > before+1 {
+			s.warnOfGap(int64(before)+1, int64(first)-1)
+		}
+	}
+}
+
+func (s Spec) warnOfGap(first, last int64) {
+	s.warn(warning.Shortfall("revisions %d to %d are not in the archive, so changes may be missing here", first, last))
 }

@@ -22,6 +22,7 @@ type Stretch struct {
 	First, Last int64
 	Running     bool // the source is the running etcd
 	Cut         bool // it begins later than was asked for; see [Moment.OrKept]
+	Gap         bool // it lacks the changes between two timelines, and has only their result
 
 	timeline *timeline // the first of an archive; nil for other sources
 	baseTime time.Time // of its first base
@@ -195,6 +196,7 @@ func (s *Stretch) join(ctx context.Context, next *Stretch, b Break) error {
 	first, head, nextErr := next.Bounds(ctx)
 	earlier := *s.State
 	s.close = func() error { return errors.Join(earlier.Close(), next.Close()) }
+	s.Gap = s.Gap || !b.Restored && first > last
 	if s.Last = next.Last; head > last { // or else it has only what another writer had captured
 		s.Source = &joined{Source: next.Source, earlier: earlier.Source, floor: floor, last: last, first: max(first, last), restored: b.Restored}
 	}

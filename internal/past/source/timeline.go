@@ -168,6 +168,8 @@ func (a archive) checkNewest(ctx context.Context, c *store.Contents, m Moment) e
 	case !m.when().Latest || !found || latest == 0:
 	case trace.Lost && m.latest:
 		return &LostStateError{Trace: trace, Readable: latest}
+	case trace.Lost:
+		a.warn(warning.Shortfall("revision %d is not the newest state: %s, but can't be used; check the archive: %s", latest, trace, seeDamage))
 	default:
 		a.warn(warning.Advisory("revision %d is not the newest state: %s, but is incomplete or can't be used; check the archive: %s", latest, trace, seeDamage))
 	}
