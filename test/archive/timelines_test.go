@@ -283,7 +283,7 @@ func TestReadingBesideACopy(t *testing.T) {
 	drill.stop()
 	a.wantValue("the newest state", "web", source.Latest(), "original")
 	a.wantValue("a time", "web", both, "original")
-	a.wantValue("a revision of the copy", "web", source.AtRevision(own), "copy")
+	a.wantChoice("a revision of the copy", source.AtRevision(own), "a restored etcd that ran beside its original")
 	a.wantHistory("web", source.Moment{}, source.Moment{}, "created changed")
 }
 
