@@ -165,7 +165,7 @@ func (r reversion) run(ctx context.Context, now *unstructured.Unstructured) (err
 			r.NoticeWrapped("note: the API server says: %s", first)
 		}
 		return cli.WithHints(fmt.Errorf("%s differs only in what can't be changed back: %s; nothing was changed", r.name(), fixed), r.forTheRest(now))
-	case !differs && r.change && r.owesFields(now):
+	case !differs && r.change && managers.HasTaken(undelete.FieldManager, now, r.then):
 		return r.onlyGiveBack(ctx, now)
 	case !differs:
 		r.Noticef("nothing to do: %s is as it was at revision %d%s", r.name(), r.revision, r.except(now))
@@ -191,12 +191,6 @@ func (r reversion) run(ctx context.Context, now *unstructured.Unstructured) (err
 		return err
 	}
 	return r.readBack(ctx)
-}
-
-// owesFields reports whether an earlier revert has left fields with our name as their manager.
-func (r reversion) owesFields(now *unstructured.Unstructured) bool {
-	_, owed := managers.Returned(undelete.FieldManager, now, r.then)
-	return owed
 }
 
 // onlyGiveBack ends a revert that was interrupted between its two writes.

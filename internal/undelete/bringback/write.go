@@ -11,7 +11,10 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -206,5 +209,21 @@ func (r *Run) create(ctx context.Context, objects []undelete.Object) (done undel
 		done, err = api.Create(ctx, objects)
 		return err
 	})
+	if err == nil {
+		r.giveBack(ctx, api, objects, done)
+	}
 	return done, err
+}
+
+// giveBack gives the fields of the copies that were made their earlier managers. The objects are complete without that.
+func (r *Run) giveBack(ctx context.Context, api undelete.API, objects []undelete.Object, done undelete.Outcome) {
+	left := map[registry.Object]bool{}
+	for _, l := range done.Conflict {
+		left[l.Object.Object] = true
+	}
+	made := slices.DeleteFunc(slices.Clone(objects), func(o undelete.Object) bool { return left[o.Object] })
+	if err := api.GiveBack(ctx, made); err != nil && r.Plan.Say != nil {
+		r.Plan.Say(warning.AdvisoryLine("%s still manages fields of the new objects, so the next server-side apply may need --force-conflicts: %s",
+			undelete.FieldManager, etcd.Shorten(err)))
+	}
 }

@@ -41,17 +41,10 @@ func GiveBack(ctx context.Context, client dynamic.ResourceInterface, us string, 
 // Returned returns a copy of now in which the fields of the manager us have their earlier managers, or none if they had none.
 // All other fields keep theirs. owed is false if there is nothing to change.
 func Returned(us string, now, then *unstructured.Unstructured) (returned *unstructured.Unstructured, owed bool) {
-	isOurs := func(e entry) bool { return e["manager"] == us }
-	entries, ours := entriesOf(now), set{}
-	for _, e := range entries {
-		if isOurs(e) {
-			maps.Copy(ours, e.fields())
-		}
-	}
-	entries = slices.DeleteFunc(entries, isOurs)
-	for _, earlier := range slices.DeleteFunc(entriesOf(then), isOurs) {
-		back := earlier.fields()
-		maps.DeleteFunc(back, func(path string, _ bool) bool { return !ours[path] })
+	ours, entries := split(us, now)
+	_, others := split(us, then)
+	for _, earlier := range others {
+		back := earlier.fields().within(ours)
 		if len(back) == 0 {
 			continue
 		}
@@ -76,18 +69,29 @@ func Returned(us string, now, then *unstructured.Unstructured) (returned *unstru
 	return returned, true
 }
 
+// HasTaken reports whether the manager us has a field that was another's in an earlier state.
+func HasTaken(us string, now, then *unstructured.Unstructured) bool {
+	ours, _ := split(us, now)
+	_, others := split(us, then)
+	return slices.ContainsFunc(others, func(e entry) bool { return len(e.fields().within(ours)) > 0 })
+}
+
 // entry is an element of managedFields.
 type entry map[string]any
 
-// entriesOf returns copies.
-func entriesOf(object *unstructured.Unstructured) (entries []entry) {
+// split returns the fields of the manager us, and copies of the others' entries.
+func split(us string, object *unstructured.Unstructured) (ours set, others []entry) {
+	ours = set{}
 	list, _, _ := unstructured.NestedSlice(object.Object, "metadata", "managedFields")
 	for _, element := range list {
-		if e, ok := element.(map[string]any); ok {
-			entries = append(entries, e)
+		switch e, ok := element.(map[string]any); {
+		case e["manager"] == us:
+			maps.Copy(ours, entry(e).fields())
+		case ok:
+			others = append(others, e)
 		}
 	}
-	return entries
+	return ours, others
 }
 
 // sameManager follows BuildManagerIdentifier in k8s.io/apimachinery's pkg/util/managedfields/internal.
@@ -111,6 +115,12 @@ type set map[string]bool
 
 // self marks a field in a tree that has fields below it too. An empty tree is a field without any (metav1.FieldsV1).
 const self = "."
+
+// within removes the fields that another set lacks.
+func (s set) within(other set) set {
+	maps.DeleteFunc(s, func(path string, _ bool) bool { return !other[path] })
+	return s
+}
 
 func (s set) add(path string, tree map[string]any) {
 	if len(tree) == 0 && path != "" {

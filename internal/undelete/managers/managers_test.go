@@ -84,3 +84,12 @@ func TestGiveBackAfterAControllersWrite(t *testing.T) {
 		}
 	}
 }
+
+func TestHasTaken(t *testing.T) {
+	now := managed(t, `helm Apply {"f:a":{}}`, `us Update {"f:b":{}}`)
+	for then, want := range map[string]bool{`helm Apply {"f:b":{}}`: true, `helm Apply {"f:a":{}}`: false, `us Update {"f:b":{}}`: false} {
+		if HasTaken("us", now, managed(t, then)) != want {
+			t.Errorf("%s: want %v", then, want)
+		}
+	}
+}
