@@ -46,6 +46,7 @@ type ArchiveFlags struct {
 	SignKey      string
 	Identities   []string
 	Trusted      []string
+	Unprotected  bool
 	Timeline     string
 	ScratchDir   string
 }
@@ -70,6 +71,7 @@ func (f *ArchiveFlags) AddReader(flags *pflag.FlagSet) {
 	f.AddPlace(flags)
 	flags.StringArrayVar(&f.Identities, "identity", nil, "private key `FILE` that decrypts the backup; repeat it for several (or "+IdentityEnv+")")
 	flags.StringArrayVar(&f.Trusted, "trusted-writer", nil, "accept only backups signed with this public `KEY`, or file of keys; repeat it for several (or "+TrustedEnv+")")
+	flags.BoolVar(&f.Unprotected, unprotectedFlag, false, "also read the plain or unsigned objects of an archive that is encrypted or signed")
 	flags.StringVar(&f.Timeline, "timeline", "", "`TIMELINE` to use, if the archive has several (see kubectl etcd backups)")
 }
 
@@ -176,6 +178,15 @@ func archiveAgain(id store.ArchiveID) rerun.Line {
 
 // SeeDamage lists what is damaged in an archive.
 var SeeDamage = command.New(command.Archive, "verify")
+
+// unprotectedFlag is shown as --overrule unprotected. It works wherever --trusted-writer does.
+const unprotectedFlag = "read-unprotected"
+
+var (
+	unprotectedHint = command.Textf("or, if you know that nobody else could write there, read plain and unsigned backups too: %s",
+		rerun.Add("--read-unprotected").Without("--trusted-writer", "--yes"))
+	newArchiveHint = command.Textf("or begin another archive: %s", rerun.Set("--archive-name", rerun.ArchiveName))
+)
 
 // SignPublicHint is for a signed archive that is read without a trusted writer.
 var SignPublicHint = command.Textf("print the public key of your signing key: ssh-keygen -y -f SIGN-KEY; then pass it: %s", rerun.Set("--trusted-writer", rerun.Key))

@@ -171,7 +171,9 @@ var damagedHint = command.Textf("nothing was restored; see what is intact: %s; r
 
 // dataRules are for damaged data, a recovery that has failed, and refusals that wrap a plainer error.
 var dataRules = rules{
-	is(store.ErrOrigin, "%s", signerKeyHint),
+	is(store.ErrPlain, "nothing was restored; see which objects are not encrypted: %s; restore another time from this list: %s", SeeDamage, SeeBackups).
+		and(unprotectedHint),
+	is(store.ErrOrigin, "%s", signerKeyHint).and(unprotectedHint),
 	is(store.ErrDamaged, "%s", damagedHint).thenRestore(),
 	is(segment.ErrDamaged, "%s", damagedHint).thenRestore(),
 	is(restore.ErrHash, "%s", damagedHint).thenRestore(),

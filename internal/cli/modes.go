@@ -53,6 +53,11 @@ func (s *Session) Declare(c *cobra.Command, always string, modes ...Mode) {
 		s.modes = map[*cobra.Command][]Mode{}
 	}
 	s.modes[c] = append([]Mode{{Uses: always}}, modes...)
+	for i, m := range s.modes[c] {
+		if slices.Contains(m.Flags(), "trusted-writer") && c.Flags().Lookup(unprotectedFlag) != nil {
+			s.modes[c][i].Uses += " " + unprotectedFlag
+		}
+	}
 }
 
 // Modes returns what a command has declared. The first mode has the flags that it always uses.

@@ -26,6 +26,7 @@ var waivers = []waiver{
 	{"install uninstall", "force", "owner", "Argo CD, Flux or Cluster API would undo it"},
 	{"", "disarm-corrupt", "corrupt", "the alarm is CORRUPT; first rebuild the damaged member"},
 	{"", "skip-hash-check", "no-checksum", "a copy of member/snap/db has none"},
+	{"", unprotectedFlag, "unprotected", "plain or unsigned backups may be forged"},
 	{"", "override-owner", "owner", "another tool manages this etcd"},
 }
 

@@ -51,7 +51,7 @@ func (s *Session) FileSpec(f ArchiveFlags, etcd, path, dataDir string) (source.S
 // OpenListing opens an archive for a command that reads only names and metadata, and so needs no private key.
 func (s *Session) OpenListing(ctx context.Context, f ArchiveFlags, etcd string) (*source.Opened, error) {
 	spec := s.SourceSpec(f, etcd)
-	spec.Archive.Identities = nil
+	spec.Archive.Identities, spec.Archive.Use = nil, source.Listing
 	return source.OpenArchive(ctx, spec)
 }
 
@@ -59,7 +59,7 @@ func (s *Session) OpenListing(ctx context.Context, f ArchiveFlags, etcd string) 
 func (f *ArchiveFlags) archive() source.Archive {
 	return source.Archive{
 		Location: f.Location, Name: f.ArchiveName, Timeline: store.TimelineID(f.Timeline),
-		CAFile: f.CAFile, Identities: f.Identities, Trusted: f.Trusted,
+		CAFile: f.CAFile, Identities: f.Identities, Trusted: f.Trusted, Unprotected: f.Unprotected,
 	}
 }
 
@@ -77,6 +77,9 @@ func ArchiveArgs(a source.Archive) (argv []string) {
 				argv = append(argv, one.flag, value)
 			}
 		}
+	}
+	if a.Unprotected {
+		argv = append(argv, "--"+unprotectedFlag)
 	}
 	return argv
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/protection"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
@@ -127,7 +128,9 @@ var sourceRules = rules{
 	is(source.ErrNoLocation, "run this: %s", rerun.Set("--archive", rerun.Location)),
 	is(source.ErrNoTimes, "run this: %s", toRevision),
 	is(source.ErrNoChanges, "run this: %s", rerun.Without("--since", "--until")),
-	is(source.ErrSigned, "%s", SignPublicHint),
+	is(source.ErrSigned, "%s", SignPublicHint).and(unprotectedHint),
+	is(protection.ErrNotEncrypting, "encrypt the backup: %s", rerun.Set("--recipient", rerun.Key).Without("--no-encryption")).and(newArchiveHint),
+	is(protection.ErrNotSigning, "sign the backup: %s", rerun.Set("--sign-key", rerun.File)).and(newArchiveHint),
 	ofType[*source.WriterError]("%s", SignPublicHint),
 	badNameToRead,
 	snapshotsHints,

@@ -50,6 +50,8 @@ type Options struct {
 
 	// The rest is only for DaemonSet.
 
+	// Writer is the public key of SignKey, for the readers that find the archive through the agents. It is optional.
+	Writer string
 	// Port is where an agent answers, on its node's loopback address; 0 means DefaultPort.
 	Port int
 	// MetricsPort is the port of the flag --metrics in Args; 0 if there is none.

@@ -35,8 +35,10 @@ const (
 	// caAnnotation has the store's CA. Unlike a ConfigMap, it changes together with the pods, and a kubelet needs no
 	// API server to read it.
 	caAnnotation = "kubectl-etcd.dev/store-ca"
-	caDir        = "/store-ca"
-	loopback     = "127.0.0.1"
+	// writerAnnotation has Options.Writer.
+	writerAnnotation = "kubectl-etcd.dev/writer"
+	caDir            = "/store-ca"
+	loopback         = "127.0.0.1"
 )
 
 // DaemonSet returns the agents that back up continuously.
@@ -56,6 +58,9 @@ func DaemonSet(o Options) *appsv1.DaemonSet {
 	filebackup.Add(pod, o.NodeFiles)
 	if o.StoreCA != "" {
 		addStoreCA(&template, o.StoreCA)
+	}
+	if o.Writer != "" {
+		metav1.SetMetaDataAnnotation(&template.ObjectMeta, writerAnnotation, o.Writer)
 	}
 	return &appsv1.DaemonSet{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DaemonSet"},
@@ -120,11 +125,11 @@ func addStoreCA(template *corev1.PodTemplateSpec, certificates string) {
 }
 
 // OptionsOf returns what an installed agent's pod says about the way to its store: Namespace, Name, Image, Program,
-// Folder, EnvFrom, SignKey, Port, StoreCA, ServiceAccount and Node. Port is 0 for the pod of [Objects].
+// Folder, EnvFrom, SignKey, Writer, Port, StoreCA, ServiceAccount and Node. Port is 0 for the pod of [Objects].
 func OptionsOf(meta metav1.ObjectMeta, pod corev1.PodSpec) Options {
 	o := Options{
 		Namespace: meta.Namespace, Name: meta.Labels[instanceLabel], Program: nodeprogram.UsedBy(pod),
-		StoreCA: meta.Annotations[caAnnotation], ServiceAccount: pod.ServiceAccountName,
+		StoreCA: meta.Annotations[caAnnotation], Writer: meta.Annotations[writerAnnotation], ServiceAccount: pod.ServiceAccountName,
 	}
 	o.Port, _ = strconv.Atoi(Flag(pod, "--agent-port"))
 	for _, c := range pod.Containers[:min(len(pod.Containers), 1)] {

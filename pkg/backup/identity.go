@@ -116,7 +116,8 @@ func (id identity) guard(take func(segment.Record) error) func(segment.Record) e
 }
 
 // CheckCluster returns store.ErrOtherCluster if the archive or KubeSystemUID is of another cluster than the one in
-// etcd. It writes nothing. TakeBase and Follow check that too.
+// etcd, and an error if the writer would weaken the archive's protection. It writes nothing.
+// TakeBase and Follow check that too.
 func CheckCluster(ctx context.Context, options ArchiveOptions) error {
 	id, err := identify(ctx, options)
 	if err != nil {
@@ -124,7 +125,7 @@ func CheckCluster(ctx context.Context, options ArchiveOptions) error {
 	}
 	timelines, _ := options.Archive.Timelines(ctx) // tipsOf returns the error
 	if slices.ContainsFunc(timelines, func(t store.Timeline) bool { return id.owns(t.Identity) == nil }) {
-		return nil
+		return admit(ctx, options.Archive, id.owns)
 	}
 	_, _, err = tipsOf(ctx, options.Archive, id)
 	return err

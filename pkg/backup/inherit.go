@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/waiting"
@@ -31,10 +32,19 @@ func UploadWaiting(ctx context.Context, options ArchiveOptions) error {
 		options.OnNotice(n)
 	}
 	warn := func(w warning.Warning) { notify(Notice{Warning: w}) }
+	admitted := sync.OnceValue(func() error { // no reader would take them from a writer that has lost its signing key
+		ctx, cancel := context.WithTimeout(ctx, putTimeout)
+		defer cancel()
+		return admit(ctx, options.Archive, func(store.Identity) error { return nil })
+	})
 	err := waiting.In(options.ScratchDir, options.Archive).Claim(ctx, warn, func(file *waiting.File) error {
 		ctx, cancel := context.WithTimeout(ctx, putTimeout)
 		defer cancel()
-		if err := putInherited(ctx, options.Archive, file); err != nil {
+		err := admitted()
+		if err == nil {
+			err = putInherited(ctx, options.Archive, file)
+		}
+		if err != nil {
 			file.Leave()
 			return err
 		}

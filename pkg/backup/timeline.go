@@ -21,6 +21,9 @@ func (s *session) locate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := admit(ctx, s.options.Archive, s.identity.owns); err != nil {
+		return err
+	}
 	tip.extend(s.inherited)
 	s.tip, s.state, s.parent = tip, decided, nil
 	if s.up == nil || s.up.decided() != tip.timeline.ID { // or else this writer has ended it

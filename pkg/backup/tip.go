@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/protection"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -63,6 +64,9 @@ func findTip(ctx context.Context, a *store.Archive, identity identity, pick pick
 		}
 	}
 	best.unusable, best.all = unusable, all
+	if a.Encrypts() && best.point.Revision > 0 && !protection.Encrypted(best.contents.Bases) {
+		best.lastBase = time.Time{} // what it adds is protected only from an encrypted base on
+	}
 	if own := a.Own(); own.Origin().Proven && best.point.Revision > 0 {
 		signed, err := own.Contents(ctx, best.timeline)
 		if err != nil {

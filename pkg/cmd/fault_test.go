@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/protection"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
@@ -98,7 +99,9 @@ var sentinels = map[string]error{
 	"registry.ErrKMS": registry.ErrKMS, "snapshot.ErrGzip": snapshot.ErrGzip, "restore.ErrNoScratchSpace": restore.ErrNoScratchSpace, "restore.ErrAfterLatest": restore.ErrAfterLatest,
 	"store.ErrIdentity": store.ErrIdentity, "store.ErrTrustedWriter": store.ErrTrustedWriter, "store.ErrSigner": store.ErrSigner,
 	"source.ErrNoTimes": source.ErrNoTimes, "source.ErrNoChanges": source.ErrNoChanges, "source.ErrNoScratch": source.ErrNoScratch,
-	"source.ErrSigned": source.ErrSigned, "source.ErrNoSigner": source.ErrNoSigner, "source.ErrNoLocation": source.ErrNoLocation, "planning.ErrGivenUp": planning.ErrGivenUp,
+	"source.ErrSigned": source.ErrSigned, "protection.ErrNotSigning": protection.ErrNotSigning,
+	"protection.ErrNotEncrypting": protection.ErrNotEncrypting,
+	"source.ErrNoSigner":          source.ErrNoSigner, "source.ErrNoLocation": source.ErrNoLocation, "planning.ErrGivenUp": planning.ErrGivenUp,
 	"wait.ErrSilent": wait.ErrSilent, "nodeprogram.ErrBuild": nodeprogram.ErrBuild, "nodeprogram.ErrDynamic": nodeprogram.ErrDynamic,
 	"cli.ErrLive": cli.ErrLive, "cli.ErrNoVoter": cli.ErrNoVoter, "cli.ErrCancelled": cli.ErrCancelled,
 	"native.ErrElsewhere": native.ErrElsewhere, "native.ErrOtherDistro": native.ErrOtherDistro,

@@ -16,7 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
 
-// Nothing from a signed archive is written to the cluster until the user names a trusted writer.
+// Nothing from an archive with several signers is written to the cluster until the user names a trusted writer.
 func TestUndeleteFromSignedArchive(t *testing.T) {
 	t.Parallel()
 	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
@@ -34,12 +34,17 @@ func TestUndeleteFromSignedArchive(t *testing.T) {
 	if code, _, stderr := run(append(reach, "backup", "--archive", archive, "--archive-name", "a", "--no-encryption", "--sign-key", key)...); code != cli.ExitOK {
 		t.Fatal(stderr)
 	}
+	run("keygen", "--signing", "-f", key+"2")
+	second := slices.Concat(reach, []string{"backup", "--archive", archive, "--archive-name", "a", "--no-encryption", "--sign-key", key + "2"})
+	if code, _, stderr := run(second...); code != cli.ExitOK {
+		t.Fatal(stderr)
+	}
 	if _, err := raw.Delete(t.Context(), "/registry/namespaces/shop"); err != nil {
 		t.Fatal(err)
 	}
 	undelete := slices.Concat([]string{"undelete", "ns/shop", "--yes", "--wait", "0", "--archive", archive}, reach)
 	if code, out, stderr := run(undelete...); code != cli.ExitUsage || !strings.Contains(stderr, "this archive is signed: add --trusted-writer") {
-		t.Errorf("without a trusted writer: code %d, %s%s", code, out, stderr)
+		t.Errorf("with two writers, and none that is trusted: code %d, %s%s", code, out, stderr)
 	}
 	if code, out, stderr := run(append(undelete, "--trusted-writer", public)...); code != cli.ExitOK || !strings.Contains(out, "namespace shop is back") {
 		t.Errorf("with one: code %d, %s%s", code, out, stderr)

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -20,10 +21,12 @@ type Base struct {
 	Mark
 	Sealed bool // encrypted
 	Info   Info
-	Signed bool      // by any key
-	Stored time.Time // time of the upload, by the store's clock
+	Signed bool // by any key
+	// Signer is the key of a valid signature, trusted or not; nil if there is none.
+	Signer ed25519.PublicKey `json:"-"`
+	Stored time.Time         // time of the upload, by the store's clock
 	// Refused is the reason not to read the base: ErrOrigin, if only trusted writers' objects are
-	// read.
+	// read, or ErrPlain.
 	Refused error
 }
 
@@ -136,6 +139,7 @@ func (a *Archive) readInfo(ctx context.Context, timeline TimelineID, m Mark) (Ba
 	}
 	copy(info.LastChange[:], digest)
 	b.Signed, b.Refused = len(d.Signature) > 0, a.verifyOrigin(key, d.Content, d.Signature)
+	b.Signer = signerOf(key, d.Content, d.Signature)
 	return b, nil
 }
 

@@ -40,5 +40,6 @@
 //   - Bases without an .info look like crashes, so a writer that needs a base waits up to four minutes.
 //   - If an object's name is taken, its upload is tried again with another name.
 //   - Before the first backup, a timeline makes the archive look like another cluster's.
-//   - In an unsigned archive, a base with a signature stops pruning until it is deleted.
+//   - In an unsigned archive, a signed base of the same cluster stops pruning, and the writer at its next start, until it
+//     is deleted. In a plain archive, an encrypted base stops the writer too.
 package store

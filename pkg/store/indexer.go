@@ -21,7 +21,10 @@ import (
 func (a *Archive) ForIndex(sealed bool, writer Keys) (*Archive, error) {
 	own := *a
 	if own.keys.Signer = writer.Signer; writer.Signer != nil {
-		own.keys.Trusted = append(slices.Clip(a.keys.Trusted), publicHalf(writer.Signer))
+		if a.keys.Trust == Assumed {
+			own.keys.Trusted = nil
+		}
+		own.keys.Trusted = append(slices.Clip(own.keys.Trusted), publicHalf(writer.Signer))
 	}
 	if own.keys.Recipients = nil; !sealed {
 		return &own, nil

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"filippo.io/age"
 	"filippo.io/age/agessh"
@@ -29,6 +30,11 @@ type Keys struct {
 	// Trusted are the writers whose bases and segments are read. If it is empty, all are read,
 	// signed or not.
 	Trusted []ed25519.PublicKey
+	Trust   Trust
+	// OnlyEncrypted refuses the objects that are not encrypted, with ErrPlain.
+	OnlyEncrypted bool
+	// ProtectedSince is the time of the first base that is read, if earlier ones are refused.
+	ProtectedSince time.Time
 }
 
 // Encrypts reports whether objects are encrypted when they are written.
@@ -50,6 +56,9 @@ func (nopCloser) Close() error { return nil }
 // unseal decrypts what seal has written. sealed says whether it is encrypted, which the object's
 // name shows.
 func (k Keys) unseal(r io.Reader, sealed bool) (io.Reader, error) {
+	if k.refusesPlain(sealed) {
+		return nil, ErrPlain
+	}
 	if !sealed {
 		return r, nil
 	}

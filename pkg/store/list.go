@@ -95,7 +95,7 @@ func (a *Archive) Contents(ctx context.Context, t Timeline) (*Contents, error) {
 	if err := a.readPruned(ctx, c, objects); err != nil {
 		return nil, err
 	}
-	if a.requiresSignature() {
+	if a.requiresSignature() && a.keys.Trust == Named {
 		c.Unsigned, c.Idle = c.Idle, nil // idle notes have no signature
 	}
 	c.order()
@@ -218,6 +218,9 @@ func (a *Archive) readInfos(ctx context.Context, c *Contents, data map[string]st
 		default:
 			b.Stored = o.at
 			b.Sealed = strings.HasSuffix(o.name, ageSuffix)
+			if a.keys.refusesPlain(b.Sealed) {
+				b.Refused = fmt.Errorf("read %s: %w", a.key(c.Timeline.ID, o.name), ErrPlain)
+			}
 			c.Bases = append(c.Bases, b)
 			delete(data, o.name)
 			continue

@@ -91,7 +91,7 @@ func (a *Archive) Own() *Archive {
 // VerifyRevisionOrigin returns ErrOrigin if an object that determined a revision by its name is not
 // from a trusted writer.
 func (a *Archive) VerifyRevisionOrigin(ctx context.Context, c *Contents, revision segment.Revision) error {
-	if !a.requiresSignature() {
+	if !a.requiresSignature() && !a.keys.OnlyEncrypted {
 		return nil
 	}
 	for _, b := range c.Bases {
@@ -100,7 +100,8 @@ func (a *Archive) VerifyRevisionOrigin(ctx context.Context, c *Contents, revisio
 		}
 	}
 	for _, s := range c.Segments {
-		if s.First > revision+1 || s.Last < revision {
+		doubtful := a.requiresSignature() || a.keys.refusesPlain(s.Sealed)
+		if !doubtful || s.First > revision+1 || s.Last < revision {
 			continue
 		}
 		if _, err := a.Envelope(ctx, c.Timeline.ID, s); errors.Is(err, ErrOrigin) {
@@ -119,6 +120,9 @@ type Origin struct {
 
 // Origin returns the origin of everything that can be read through the archive.
 func (a *Archive) Origin() Origin {
+	if a.keys.Trust == Assumed {
+		return Origin{}
+	}
 	o := Origin{Proven: a.requiresSignature()}
 	for _, key := range a.keys.Trusted {
 		o.Writers = append(o.Writers, WriterFingerprint(key))
@@ -164,16 +168,17 @@ func ParseWriters(texts []string) (list []ed25519.PublicKey, err error) {
 
 func parseWriter(text string) ([]ed25519.PublicKey, error) {
 	if strings.HasPrefix(text, "ssh-") {
-		return parseLines(text, parseWriterKey)
+		return parseLines(text, ParseWriter)
 	}
 	content, err := input.ReadLines(text)
 	if err != nil {
 		return nil, fmt.Errorf("it is not ssh-ed25519 … or a file with such keys: %w", err)
 	}
-	return parseLines(string(content), parseWriterKey)
+	return parseLines(string(content), ParseWriter)
 }
 
-func parseWriterKey(line string) (ed25519.PublicKey, error) {
+// ParseWriter parses one public key of a writer: ssh-ed25519 ….
+func ParseWriter(line string) (ed25519.PublicKey, error) {
 	if strings.Contains(line, "PRIVATE KEY") {
 		return nil, errors.New("this is a secret key: use the writer's public key, ssh-ed25519 …")
 	}
@@ -210,8 +215,16 @@ func readSigner(path string, passphrase func(string) (string, error)) (ed25519.P
 	if err != nil {
 		return nil, err
 	}
-	content = unfolded(content)
-	raw, err := parseSSHKey(content, func() (string, error) { return ask(passphrase, path) })
+	return parseSigner(unfolded(content), func() (string, error) { return ask(passphrase, path) })
+}
+
+// ParseSigner is [ReadSigner] for the content of a file.
+func ParseSigner(content []byte) (ed25519.PrivateKey, error) {
+	return parseSigner(unfolded(input.Lines(content)), func() (string, error) { return ask(nil, "") })
+}
+
+func parseSigner(content []byte, passphrase func() (string, error)) (ed25519.PrivateKey, error) {
+	raw, err := parseSSHKey(content, passphrase)
 	if err != nil {
 		return nil, err
 	}

@@ -55,12 +55,17 @@ type Ignored struct {
 // to be deleted.
 func (c *Contents) plausible(now time.Time) (good []Base, ignored []Ignored) {
 	captured, at := c.lastCaptured()
+	encrypted := false
 	for _, b := range c.Bases {
-		if why := c.doubt(b, captured, at, now); why != "" {
+		why := c.doubt(b, captured, at, now)
+		if why == "" && encrypted && !b.Sealed { // no reader takes it
+			why = ErrPlain.Error()
+		}
+		if why != "" {
 			ignored = append(ignored, Ignored{b.name("base"), why})
 			continue
 		}
-		good = append(good, b)
+		good, encrypted = append(good, b), b.Sealed
 	}
 	return good, ignored
 }
@@ -164,6 +169,9 @@ func (a *Archive) RealSegments(ctx context.Context, c *Contents, read map[Segmen
 // read: their names cover the revisions of others or are at an end of the archive, but they are damaged, of
 // another cluster or not from a trusted writer.
 func (a *Archive) WithoutPlanted(ctx context.Context, c *Contents) (*Contents, error) {
+	if plain := slices.DeleteFunc(slices.Clone(c.Segments), func(s Segment) bool { return !a.keys.refusesPlain(s.Sealed) }); len(plain) > 0 {
+		c = c.Without(nil, plain)
+	}
 	read := map[Segment]bool{}
 	for {
 		suspects := &Contents{Timeline: c.Timeline}

@@ -103,6 +103,9 @@ func (a *Archive) envelope(timeline TimelineID, s Segment, r *tally) (*segment.E
 	if err != nil {
 		return nil, r.blame(key, fmt.Errorf("read %s: %w", key, asDamage(err)))
 	}
+	if a.keys.refusesPlain(s.Sealed) {
+		return nil, fmt.Errorf("read %s: %w", key, ErrPlain)
+	}
 	if err := a.verifyOrigin(key, e.Signed(), e.Signature); err != nil {
 		return nil, err
 	}

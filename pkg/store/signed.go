@@ -36,6 +36,9 @@ func (a *Archive) getSigned(ctx context.Context, key string, size int64, sealed 
 	if err := a.verifyOrigin(key, body, signature); err != nil {
 		return nil, err
 	}
+	if a.keys.refusesPlain(sealed) {
+		return nil, ErrPlain
+	}
 	if sealed && !bytes.HasPrefix(body, []byte("age-encryption.org/")) {
 		return nil, damaged("it is not encrypted with age")
 	}

@@ -3,6 +3,7 @@
 //	# archive: https://s3.example.com/bucket/etcd
 //	# archive name: kubernetes-dec9057c/main
 //	# archive of cluster: dec9057c-5f0b-4a4e-8d53-0c6f1b1f7a10
+//	# archive writer: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5…
 //	# archive store's CA: MIIBkTCB+wIJAK…
 //
 // Only the first line is required. Comments are appended, and a file is never rewritten. So an interruption can't lose
@@ -33,6 +34,7 @@ const (
 	locationLabel = "# archive"
 	nameLabel     = "# archive name"
 	clusterLabel  = "# archive of cluster"
+	writerLabel   = "# archive writer"
 	caLabel       = "# archive store's CA"
 
 	// maxCA leaves out a bundle of all public roots. It also keeps each line below the 64 KiB that age reads.
@@ -44,6 +46,7 @@ type Archive struct {
 	Location string          // a URL, or an absolute path on the nodes
 	ID       store.ArchiveID // zero if it is not known
 	Cluster  string          // the UID of the namespace kube-system; may be empty
+	Writer   string          // the public key that signs it; empty if it is not signed
 	CA       []byte          // of the store, in PEM
 }
 
@@ -75,6 +78,8 @@ func Archives(text []byte) (all []Archive) {
 			}
 		case clusterLabel:
 			a.Cluster = value
+		case writerLabel:
+			a.Writer = value
 		case caLabel:
 			der, _ := base64.StdEncoding.DecodeString(value) // the next line checks it
 			if _, err := x509.ParseCertificate(der); err == nil {
@@ -98,6 +103,9 @@ func (a Archive) Comment() []byte {
 	}
 	if a.Cluster != "" {
 		lines = append(lines, clusterLabel+": "+a.Cluster)
+	}
+	if a.Writer != "" {
+		lines = append(lines, writerLabel+": "+a.Writer)
 	}
 	for block, rest := pem.Decode(a.CA); block != nil && len(a.CA) <= maxCA; block, rest = pem.Decode(rest) {
 		if _, err := x509.ParseCertificate(block.Bytes); err == nil {

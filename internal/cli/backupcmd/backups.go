@@ -126,7 +126,7 @@ type baseRow struct {
 
 func (o *backupsOptions) run(ctx context.Context) (err error) {
 	spec := o.SourceSpec(o.ArchiveFlags, o.etcd)
-	spec.Archive.Trusted = nil // it lists everything
+	spec.Archive.Trusted, spec.Archive.Use = nil, source.Listing // it lists everything
 	// It needs no key, so the variable's file must not get in the way.
 	if !o.Given("identity") && (spec.Archive.Location != "" || !readable(spec.Archive.Identities)) {
 		spec.Archive.Identities = nil

@@ -16,7 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-const indexExample = `  # Index the changes that have no index yet; a signed archive needs --sign-key
+const indexExample = `  # Index the changes that have no index yet
   kubectl etcd index --archive archive --identity archive-key.txt`
 
 const indexLong = `Stores where in an archive each object changed, so that history and undelete read only those changes.
@@ -26,7 +26,8 @@ or with --repair if verify names an index.
 It only adds small files, and is safe to interrupt and repeat. For a folder, run it as the folder's owner.
 
 The index is encrypted for the keys in --identity, and for those in --recipient. A signed archive
-needs --sign-key: then only changes signed with that key, or by a --trusted-writer, are indexed.`
+needs --sign-key, unless agent install has signed it with that key file. Only changes signed with that
+key, or by a trusted writer, are indexed.`
 
 // indexOptions are the options of "kubectl etcd index".
 type indexOptions struct {

@@ -34,8 +34,8 @@ cluster and away from the archive, and create a second key pair for safety: with
 archive can't be read. The file has the format of age.
 
 With --signing it creates a key to sign backups with instead: pass the file to backup --sign-key, and
-the public key to restore --trusted-writer, which then rejects backups that are not signed. The file
-has OpenSSH's format; ssh-keygen -y -f FILE prints the public key again.`
+the public key to restore --trusted-writer, which then proves who wrote a backup. The file has
+OpenSSH's format; ssh-keygen -y -f FILE prints the public key again. agent install needs no such file.`
 
 // NewKeygenCommand builds "kubectl etcd keygen".
 func NewKeygenCommand(s *cli.Session) *cobra.Command {

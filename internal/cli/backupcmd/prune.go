@@ -32,7 +32,7 @@ The rules count over all timelines. The newest full backup and everything younge
 stay. Before anything is deleted, the full backup that replaces it is read and checked.
 
 Suspicious backups are reported, and neither deleted nor counted, for example one with a time in the
-future. If your backups are signed (--sign-key), --trusted-writer is required.`
+future. If your backups are signed with several keys, name yours with --trusted-writer.`
 
 // pruneOptions are the options of "kubectl etcd prune".
 type pruneOptions struct {
@@ -73,7 +73,9 @@ func NewPruneCommand(s *cli.Session) *cobra.Command {
 }
 
 func (o *pruneOptions) run(ctx context.Context) (err error) {
-	opened, err := o.OpenListing(ctx, o.ArchiveFlags, o.etcd)
+	spec := o.SourceSpec(o.ArchiveFlags, o.etcd)
+	spec.Archive.Identities, spec.Archive.Use = nil, source.Pruning
+	opened, err := source.OpenArchive(ctx, spec)
 	if errors.Is(err, source.ErrNoLocation) { // the current context must not decide whose backups are deleted
 		return cli.WithHints(err, command.Textf("prune deletes only from an archive that you name: %s", rerun.Set("--archive", rerun.Location)),
 			command.Textf("an agent prunes by itself; change its rules with the --keep flags of agent install"))

@@ -62,7 +62,7 @@ var lessUsed = []string{
 	"abort-at-quota", "agent-name", "agent-namespace", "archive-name", "bump-revision", "clear-alarms", "cluster-uid",
 	"disk-speed", "flush", "from", "healthy-within", "initial-cluster", "initial-cluster-token", "keep-all", "keep-hourly", "keep-last",
 	"keep-monthly", "keep-weekly", "max-pause", "max-size", "metrics", "min-fragmentation", "min-free", "min-quota-usage", "no-encryption",
-	"overrule", "rate", "scratch-dir", "settle", "sign-key", "sign-key-from", "spool-max", "target-version", "timeline", "trusted-writer",
+	"overrule", "rate", "scratch-dir", "settle", "sign", "sign-key", "sign-key-from", "spool-max", "target-version", "timeline", "trusted-writer",
 	"agent-port", "copy-credentials", "drop-recipient", "node", "prove-every", "shared-folder", "skip-store-check",
 	"etcd-prefix", "from-wal-dir", "program",
 	"store-ca", "helper-image", "into", "port", "recursive",

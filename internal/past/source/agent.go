@@ -159,12 +159,12 @@ func (i *installed) encryptsFor(keys store.Keys) bool {
 // ownLogin lists the variables with which users choose their own login for a kind of store.
 var ownLogin = map[string][]string{"s3": {"AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_ACCESS_KEY_ID"}, "azblob": {"AZURE_STORAGE_ACCOUNT"}}
 
-// withAgentAccess adds what an agent knows about its archive at l: whether it is signed, its server and, unless the user
+// withAgentAccess adds what an agent knows about its archive at l: its protection, its server and, unless the user
 // has chosen a login, the store's keys.
 func (s Spec) withAgentAccess(ctx context.Context, a Archive, l store.Location, found *installed) Archive {
 	to, o := s.Agent, agent.OptionsOf(found.meta, found.pod)
 	a.system = found.system()
-	a.signed = agent.Flag(found.pod, "--sign-key") != ""
+	a.byAgent = found.protection()
 	if o.EnvFrom == "" || l.Scheme() == "" {
 		return a
 	}

@@ -18,8 +18,8 @@ var (
 	ErrNoLocation = errors.New("--archive is missing: say where the archive is, in a folder or in object storage")
 	// ErrNoScratch means that the Spec names no folder for temporary files, and the user has no cache.
 	ErrNoScratch = errors.New("find a folder for scratch files")
-	// ErrSigned means that a Spec with WritesBack has no trusted writer for a signed archive.
-	ErrSigned = errors.New("this archive is signed: add --trusted-writer KEY, or objects that somebody else put there could get into your cluster")
+	// ErrSigned means that it is not known which writer of a signed archive to trust.
+	ErrSigned = errors.New("this archive is signed: add --trusted-writer KEY, because somebody else may have written to it")
 	// ErrNoTimes means that a snapshot or a data directory has no Lease of Kubernetes to find a time with.
 	ErrNoTimes = errors.New("it has no Kubernetes Lease that shows the time")
 	// ErrNoChanges means that an archive ends before the moment of a [History].

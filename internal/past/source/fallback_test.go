@@ -43,7 +43,7 @@ func TestFallbackArchive(t *testing.T) {
 			return true, past.ErrForgotten
 		})
 		folder, onNode := errors.AsType[*AgentFolderError](err)
-		if read.Location != test.want || announced.Location != test.want || read.signed != (test.signKey != "") ||
+		if read.Location != test.want || announced.Location != test.want || read.byAgent.Signed != (test.signKey != "") ||
 			(err == nil) != (test.want != "") || onNode != test.onNode || onNode && folder.Node != "node1" {
 			t.Errorf("%s: read %+v, %v", name, read, err)
 		}

@@ -35,6 +35,9 @@ func Index(ctx context.Context, s Spec, writer store.Keys, repair bool) (all []I
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, opened.Close()) }()
+	if writer.Signer == nil {
+		writer.Signer = opened.signer
+	}
 	timelines, damage, err := opened.List(ctx, s.Archive.Timeline)
 	if err != nil {
 		return nil, err
@@ -44,10 +47,11 @@ func Index(ctx context.Context, s Spec, writer store.Keys, repair bool) (all []I
 		if err != nil {
 			return all, err
 		}
+		c = opened.SinceProtected(c)
 		for _, cause := range c.Damaged {
 			s.warn(warning.Advisory("left out: %v", cause))
 		}
-		if writer.Signer == nil && isSigned(c) {
+		if writer.Signer == nil && slices.ContainsFunc(c.Bases, func(b store.Base) bool { return b.Signed }) {
 			return all, ErrNoSigner
 		}
 		a, err := opened.ForIndex(slices.ContainsFunc(c.Segments, func(s store.Segment) bool { return s.Sealed }), writer)

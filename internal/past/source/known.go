@@ -202,6 +202,7 @@ func (s Spec) listLocation(ctx context.Context, c Candidate, cluster string) (fo
 // list fills in what the archive has of a cluster.
 func (k *Known) list(ctx context.Context, s Spec, cluster string) error {
 	s.Archive = k.Reader
+	s.Archive.Use = Listing
 	opened, err := OpenArchive(ctx, s)
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package source
 import (
 	"cmp"
 	"context"
+	"crypto/ed25519"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyfile"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/protection"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
@@ -30,14 +32,17 @@ type Archive struct {
 
 	Identities []string // files with private keys
 	Trusted    []string // public keys of writers, or files with them
+	Use        Use
+	// Unprotected also reads plain objects of an encrypted archive and, without Trusted, unsigned ones of a signed archive.
+	Unprotected bool
 	// Passphrase asks for the passphrase of one of Identities.
 	Passphrase func(file string) (string, error)
 
-	access   store.Access  // of the agent that writes it
-	signed   bool          // its agent signs, whatever the archive contains now
-	system   distro.System // of its agent
-	keyFiles *keyFiles     // nil until Identities are read
-	given    *Archive      // what the user has said; nil unless [FindArchive] has found the location
+	access   store.Access     // of the agent that writes it
+	byAgent  protection.Known // whatever the archive contains now
+	system   distro.System    // of its agent
+	keyFiles *keyFiles        // nil until Identities are read
+	given    *Archive         // what the user has said; nil unless [FindArchive] has found the location
 }
 
 // keyFiles is the content of Archive.Identities. They are read once, because they may be pipes or need a passphrase.
@@ -61,7 +66,8 @@ func (a Archive) AsGiven() Archive {
 type Opened struct {
 	*store.Archive
 	bucket *store.Bucket
-	given  string // the Spec's location, in the form for another machine
+	given  string             // the Spec's location, in the form for another machine
+	signer ed25519.PrivateKey // its writer's, if a private key gives it
 }
 
 // Close closes the connection to the store.
@@ -97,18 +103,20 @@ func OpenArchive(ctx context.Context, s Spec) (_ *Opened, err error) {
 	if err != nil {
 		return nil, s.Archive.unlessObject(ctx, bucket, err)
 	}
-	a, err := store.NewArchive(bucket, id, keys)
-	if err != nil {
-		return nil, &NameError{err}
-	}
 	s.notice("reading archive %s in %s", id, command.Quote(bucket.String()))
-	if s.WritesBack && !a.Origin().Proven {
-		s.notice("note: the backup's signature is not checked; --trusted-writer KEY accepts only backups signed with that key; nothing to do if your backups are not signed")
+	opened, err := s.protect(ctx, bucket, id, keys)
+	if err != nil {
+		return nil, err
 	}
+	if s.WritesBack && !opened.Origin().Proven {
+		s.notice("note: the backup's signature is not checked; --trusted-writer KEY accepts only backups signed with that key; " +
+			"nothing to do if your backups are not signed")
+	}
+	opened.given = bucket.String()
 	if typed != s.Archive.Location {
-		return &Opened{a, bucket, a.Location()}, nil
+		opened.given = opened.Location()
 	}
-	return &Opened{a, bucket, bucket.String()}, nil
+	return opened, nil
 }
 
 // CreateBucket opens the location of s.Archive for a writer, and creates it if it is a folder that doesn't exist.

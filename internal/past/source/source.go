@@ -57,7 +57,7 @@ type Spec struct {
 	// and may be nil.
 	ClusterUID func(context.Context) (string, error)
 
-	// WritesBack means that what is read may get into a cluster. A signed archive then needs a trusted writer.
+	// WritesBack means that what is read may get into a cluster.
 	WritesBack bool
 	Keys       registry.Keys // decrypt what API servers have encrypted in a backup
 	Scratch    string        // as for [ScratchDir]

@@ -76,8 +76,7 @@ func (l *lineage) genuine(ctx context.Context, listed *store.Contents) (*store.C
 	return c, nil
 }
 
-// readAll returns the contents of all timelines. It refuses a signed archive whose signatures would not be checked, if
-// what is read may get into a cluster.
+// readAll returns the contents of all timelines.
 func (a archive) readAll(ctx context.Context, o *Opened) (all []*store.Contents, err error) {
 	timelines, damage, err := o.List(ctx, "")
 	switch {
@@ -95,14 +94,7 @@ func (a archive) readAll(ctx context.Context, o *Opened) (all []*store.Contents,
 		}
 		all = append(all, c)
 	}
-	if a.WritesBack && !o.Origin().Proven && (a.Archive.signed || slices.ContainsFunc(all, isSigned)) {
-		return nil, ErrSigned
-	}
 	return all, nil
-}
-
-func isSigned(c *store.Contents) bool {
-	return slices.ContainsFunc(c.Bases, func(b store.Base) bool { return b.Signed })
 }
 
 // choices returns the timeline with an ID. Without an ID, it returns all that the user may mean.

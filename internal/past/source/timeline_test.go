@@ -193,12 +193,12 @@ func TestSigningAgentNeedsATrustedWriter(t *testing.T) {
 	a, ids := twoTimelines(t)
 	for _, test := range []struct{ signed, writesBack bool }{{true, true}, {true, false}, {false, true}} {
 		spec, _ := specOf(a, ids[0])
-		spec.Archive.signed, spec.WritesBack = test.signed, test.writesBack
+		spec.Archive.byAgent.Signed, spec.WritesBack = test.signed, test.writesBack
 		p, err := PlanArchive(t.Context(), spec, Latest())
 		if err == nil {
 			err = p.Close()
 		}
-		if refuse := test.signed && test.writesBack; errors.Is(err, ErrSigned) != refuse || !refuse && err != nil {
+		if refuse := test.signed; errors.Is(err, ErrSigned) != refuse || !refuse && err != nil {
 			t.Errorf("%+v: %v", test, err)
 		}
 	}

@@ -22,7 +22,7 @@ type Verification struct {
 // looks like damage, so it begins again if a job has pruned the timeline.
 func Verify(ctx context.Context, a *store.Archive, c *store.Contents, o restore.VerifyOptions) (*Verification, error) {
 	for range 5 {
-		v, err := verifyOnce(ctx, a, c, o)
+		v, err := verifyOnce(ctx, a, a.SinceProtected(c), o)
 		if err != nil || len(v.Faults)+len(v.BadIndexes) == 0 {
 			return v, err
 		}
