@@ -97,7 +97,7 @@ func (in *Installer) start(ctx context.Context, p *Plan) (*appsv1.DaemonSet, err
 	return set, in.awaitAgents(ctx, p, set)
 }
 
-// applyAgents applies the Secret and the DaemonSet.
+// applyAgents applies the Secrets and the DaemonSet.
 func (in *Installer) applyAgents(ctx context.Context, p *Plan, dryRun []string) (*appsv1.DaemonSet, error) {
 	o, secrets := p.request.Options, in.Client.CoreV1().Secrets(p.Namespace)
 	if p.Secret != "" {
@@ -105,13 +105,17 @@ func (in *Installer) applyAgents(ctx context.Context, p *Plan, dryRun []string) 
 			return nil, fmt.Errorf("store the credentials: %w", err)
 		}
 	}
+	if err := in.createSignKey(ctx, p, dryRun); err != nil {
+		return nil, err
+	}
 	set := DaemonSet(o)
 	settings := sha256.New()
 	if err := json.NewEncoder(settings).Encode(set.Spec.Template); err != nil {
 		return nil, err
 	}
 	for _, name := range []string{o.EnvFrom, o.SignKey} { // a pod reads these only at its start
-		if name == "" || name == p.Secret && dryRun != nil {
+		planned := name == p.Secret || name == p.SignSecret
+		if name == "" || planned && dryRun != nil {
 			continue
 		}
 		secret, err := secrets.Get(ctx, name, metav1.GetOptions{})
@@ -146,6 +150,9 @@ func (in *Installer) finish(ctx context.Context, p *Plan) error {
 	}
 	if o.EnvFrom != secretName(p.Name) {
 		replaced.Secret = p.installed.Secret
+	}
+	if o.SignKey != SignSecret(p.Name) {
+		replaced.SignKey = p.installed.SignKey
 	}
 	if err := in.delete(ctx, replaced); err != nil {
 		return err

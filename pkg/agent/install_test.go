@@ -159,6 +159,26 @@ func TestWaitingChangesAreNamed(t *testing.T) {
 	}
 }
 
+func TestSigningKeyIsCreatedKeptAndRemoved(t *testing.T) {
+	s := newSite(t)
+	options := agent.Options{Image: "near", SignKey: agent.SignSecret("agent"), Writer: "ssh-ed25519 A"}
+	for _, key := range [][]byte{[]byte("key"), nil} {
+		if _, err := s.install(agent.Request{Options: options, SignKey: key}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	installed, err := s.Find(t.Context(), space, "agent")
+	if err != nil || installed.SignKey == nil || string(installed.SignKey.Data["sign-key"]) != "key" {
+		t.Fatalf("the Secret is %v: %v", installed.SignKey, err)
+	}
+	if got := installed.Options(); got.SignKey != options.SignKey || got.Writer != options.Writer {
+		t.Errorf("the agents sign with %q as %q", got.SignKey, got.Writer)
+	}
+	if _, err := s.Uninstall(t.Context(), installed); err != nil || len(s.objects()) > 0 {
+		t.Errorf("%v are left: %v", s.objects(), err)
+	}
+}
+
 func TestImageThatCannotBePulled(t *testing.T) {
 	s := newSite(t)
 	request := agent.Request{Options: agent.Options{Image: "far"}, Program: staticProgram(t), EtcdImage: "etcd"}

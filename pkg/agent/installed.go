@@ -60,9 +60,10 @@ type Installed struct {
 	DaemonSet       *appsv1.DaemonSet
 	// Deployment is a single agent, as from [Objects].
 	Deployment *appsv1.Deployment
-	// Defrag and Secret are only set if an Installer has made them.
-	Defrag *batchv1.CronJob
-	Secret *corev1.Secret
+	// Defrag, Secret and SignKey are only set if an Installer has made them.
+	Defrag  *batchv1.CronJob
+	Secret  *corev1.Secret
+	SignKey *corev1.Secret
 }
 
 // Template returns the pod of the agent, or nil if none is installed.
@@ -100,6 +101,12 @@ func (in *Installer) Find(ctx context.Context, namespace, name string) (i Instal
 	}
 	if i.Secret, err = get(ctx, in.Client.CoreV1().Secrets(namespace), secretName(name)); err != nil {
 		return i, err
+	}
+	if i.SignKey, err = get(ctx, in.Client.CoreV1().Secrets(namespace), SignSecret(name)); err != nil {
+		return i, err
+	}
+	if i.SignKey != nil && i.SignKey.Labels[managedLabel] != managedBy {
+		i.SignKey = nil
 	}
 	if i.Deployment != nil && i.Deployment.Labels[nameLabel] != appName {
 		i.Deployment = nil

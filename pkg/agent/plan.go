@@ -32,6 +32,8 @@ type Request struct {
 	// Archive is the agents' archive in Store.Bucket, or nil if there is no Bucket. With HasKey, it can be decrypted.
 	Archive *store.Archive
 	HasKey  bool
+	// SignKey is a private key in PEM, for the Secret Options.SignKey. It is nil if that exists.
+	SignKey []byte
 	// DefragArgs and DefragSchedule describe the CronJob that defragments. Without a schedule there is none.
 	DefragArgs     []string
 	DefragSchedule string
@@ -52,6 +54,9 @@ type Plan struct {
 	FolderNode string `json:"folderNode,omitempty"`
 	// NodeFiles are the paths from which the agents store their nodes' files.
 	NodeFiles []filebackup.Mount `json:"nodeFiles,omitempty"`
+	// SignSecret is created, with the signing key. Writer is the public key of the agents, if they sign.
+	SignSecret string `json:"signSecret,omitempty"`
+	Writer     string `json:"writer,omitempty"`
 	// Secret gets the caller's credentials.
 	Secret        string            `json:"secret,omitempty"`
 	Credentials   string            `json:"credentials,omitempty"` // which ones, in words
@@ -143,10 +148,13 @@ func newPlan(r Request, installed Installed, nodes []Node) *Plan {
 	p := &Plan{
 		Namespace: r.Options.Namespace, Name: r.Options.Name, Image: r.Options.Image, Defrag: r.DefragSchedule,
 		Updates: installed.DaemonSet != nil, Replaces: installed.Deployment != nil, RemovesDefrag: installed.Defrag != nil && r.DefragSchedule == "",
-		NodeFiles: r.Options.NodeFiles, Warnings: r.Store.Warnings, request: r, installed: installed,
+		NodeFiles: r.Options.NodeFiles, Writer: r.Options.Writer, Warnings: r.Store.Warnings, request: r, installed: installed,
 	}
 	if r.Store.Credentials != nil {
 		p.Secret = r.Options.EnvFrom
+	}
+	if r.SignKey != nil {
+		p.SignSecret = r.Options.SignKey
 	}
 	for _, n := range nodes {
 		switch {

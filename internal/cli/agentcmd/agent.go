@@ -84,7 +84,7 @@ func (o *agentOptions) addAgentFlags(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&o.dropped, "drop-recipient", nil, "stop encrypting for this public `KEY`, or file of keys; it still opens the earlier backups")
 	flags.StringVar(&o.envFrom, "env-from", "", "`SECRET` with the object store's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	flags.StringVar(&o.serviceAccount, "service-account", "", "`NAME` of a service account whose workload identity may use the object store")
-	flags.StringVar(&o.signFrom, "sign-key-from", "", "`SECRET` with the key to sign backups with, in its field sign-key")
+	flags.StringVar(&o.signFrom, "sign-key-from", "", "`SECRET` with your own key to sign backups with, in its field sign-key")
 	flags.StringVar(&o.node, "node", "", "run the agent only on this control plane `NODE`")
 	addDaemonFlags(flags, &o.port, &o.proveEvery)
 	o.files.addFlags(flags)
@@ -173,10 +173,8 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 	if err != nil {
 		return agent.Options{}, id, err
 	}
-	if o.SignKey != "" && o.signFrom == "" {
-		o.Warn(warning.Advisory("the agent can't read %s, so backups are not signed; put the key into a Secret, then add --sign-key-from etcd-sign-key: "+
-			"kubectl create secret generic etcd-sign-key -n %s --from-file=sign-key=%s",
-			o.SignKey, command.Quote(o.space), command.Quote(o.SignKey)))
+	if err := o.checkOwnSignKey(); err != nil {
+		return agent.Options{}, id, err
 	}
 	metrics, _ := metricsPort(o.Metrics) // checked before
 	return agent.Options{

@@ -34,7 +34,8 @@ It tries the store, shows its plan, and asks. It creates the private key archive
 file exists or you give --recipient. It copies the store's keys from your variables into a Secret,
 unless you give --env-from or --service-account. Without an image, it copies this program to the nodes.
 
-By default, every change is kept for 48 hours, and one full backup per day for 14 days.
+By default, every change is kept for 48 hours, and one full backup per day for 14 days. The backups
+are signed, and the key file names their writer.
 
 On kubeadm's clusters, new agents also store their nodes' /etc/kubernetes, encrypted, so that the
 cluster can be rebuilt.
@@ -52,9 +53,10 @@ or a folder on the nodes. Exit code 3 means that the backup runs, but something 
 type installOptions struct {
 	agentOptions
 	yes, copyCredentials, untried bool
-	copyProxy                     bool
+	copyProxy, sign               bool
 
 	key      archiveKey
+	signing  signing
 	way      storeWay
 	fallback string // for the plan; empty if nothing replaces the image
 }
@@ -75,6 +77,7 @@ func (o *installOptions) command() *cobra.Command {
 	o.flags.StringVar(&o.image, "image", o.ReleaseImage, "container `IMAGE` that contains kubectl-etcd; without one, this program is copied to the nodes")
 	o.flags.StringArrayVar(&o.Identities, "identity", nil, "private key `FILE` to create or use (default "+defaultKeyFile+", or "+cli.IdentityEnv+")")
 	o.flags.BoolVar(&o.copyCredentials, "copy-credentials", false, "copy your keys for the store also from an AWS profile, or over the installed agent's")
+	o.flags.BoolVar(&o.sign, "sign", true, "sign the backups; an archive that is not signed yet needs this flag")
 	o.flags.BoolVar(&o.copyProxy, "copy-proxy", false, "give the agents your proxy for the store (HTTPS_PROXY)")
 	o.flags.BoolVar(&o.untried, "skip-store-check", false, "don't use the store from this machine, because only the nodes can reach it")
 	o.flags.BoolVar(&o.force, "force", false, "go on although Argo CD or Flux manages the agent, or Cluster API would replace the nodes that get a copy")
@@ -100,6 +103,9 @@ func (o *installOptions) complete(args []string) error {
 	}
 	if len(args) > 0 {
 		o.Location = args[0]
+	}
+	if !o.sign && o.signFrom != "" {
+		return cli.AgainWithout(cli.Usagef("--sign=false can't be combined with --sign-key-from: leave out one"), "--sign", "--yes")
 	}
 	if o.copyCredentials && (o.envFrom != "" || o.serviceAccount != "") {
 		return cli.AgainWithout(cli.Usagef("--copy-credentials can't be combined with --env-from or --service-account: leave out one"), "--copy-credentials", "--yes")
@@ -207,13 +213,7 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 	if err := o.handOver(ctx, site, &r); err != nil {
 		return r, err
 	}
-	if r.Store.Bucket == nil {
-		return r, nil
-	}
-	if r.Archive, err = store.NewArchive(r.Store.Bucket, id, store.Keys{Identities: o.key.identities}); err != nil {
-		return r, err
-	}
-	o.key.locked, err = o.key.missesEarlier(ctx, r.Archive)
+	err = o.protect(ctx, site, id, &r)
 	return r, err
 }
 

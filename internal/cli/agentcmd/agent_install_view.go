@@ -32,6 +32,7 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	if files := o.key.changes(); len(files) > 0 {
 		views.Fact(s, "", "adds the archive's location to %s, as a comment", strings.Join(files, ", "))
 	}
+	o.signing.view(s, o.sign)
 	if o.files.on() {
 		views.Fact(s, "files", "stores the keys and manifests that a rebuild needs, from %s", o.files.paths())
 		views.Fact(s, "", "%s", o.files.price())
@@ -127,6 +128,9 @@ func (o *installOptions) viewInstalled(s *render.Screen, site *agentSite, r *age
 		views.Fact(s, "key", "no private key was tried; make sure that you have one, away from the cluster")
 	}
 	o.key.viewEarlier(s)
+	if len(o.key.identities) == 0 && r.Plan.Writer != "" { // no key file names it
+		views.Fact(s, "signed", "to prove who wrote a backup, keep this: --trusted-writer %s", command.Quote(r.Plan.Writer))
+	}
 	views.Warnings(s, r.Warnings)
 	for _, missing := range r.Missing {
 		views.Warning(s, warning.Advisory("%s", missing))

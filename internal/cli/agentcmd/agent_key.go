@@ -118,17 +118,14 @@ func (k archiveKey) missesEarlier(ctx context.Context, a *store.Archive) (bool, 
 		if err != nil {
 			return false, fmt.Errorf("check that %s opens the earlier backups: %w", k.file, err)
 		}
-		for _, b := range c.Bases {
+		for _, b := range slices.DeleteFunc(c.Bases, func(b store.Base) bool { return !b.Sealed }) {
 			switch r, err := a.OpenBase(ctx, t.ID, b); {
+			case err == nil:
+				return false, r.Close()
 			case errors.Is(err, store.ErrSealed):
 				return true, nil
-			case errors.Is(err, store.ErrDamaged), errors.Is(err, store.ErrNotFound): // or pruned just now
-			case err != nil:
+			case !errors.Is(err, store.ErrDamaged) && !errors.Is(err, store.ErrNotFound): // or pruned just now
 				return false, fmt.Errorf("check that %s opens the earlier backups: %w", k.file, err)
-			default:
-				if err := r.Close(); err != nil || b.Sealed {
-					return false, err
-				}
 			}
 		}
 	}
@@ -151,9 +148,22 @@ func (o *installOptions) describeArchive(ctx context.Context, site *agentSite, o
 	pod := agent.DaemonSet(options).Spec.Template.Spec
 	uid, _ := site.k.UID(ctx) // without it, the archive's name identifies the cluster
 	o.key.archive = keyfile.Archive{
-		Location: o.place.String(), Cluster: uid, CA: []byte(options.StoreCA),
+		Location: o.place.String(), Cluster: uid, CA: []byte(options.StoreCA), Writer: options.Writer,
 		ID: store.ArchiveID{Name: agent.Flag(pod, "--archive-name"), Etcd: agent.Flag(pod, "--archive-etcd")},
 	}
+}
+
+// writersOf returns the writer that each key file names last for an archive; "" if it names the archive without one.
+func (k archiveKey) writersOf(place store.Location, id store.ArchiveID) (writers []string) {
+	for _, f := range k.opening {
+		for _, noted := range slices.Backward(keyfile.Archives(f.text)) {
+			if noted.ID == id && noted.Location == place.String() {
+				writers = append(writers, noted.Writer)
+				break
+			}
+		}
+	}
+	return writers
 }
 
 // lacking returns the user's key files that don't name the archive yet.
@@ -185,7 +195,11 @@ func opensFor(identities []age.Identity, recipients []age.Recipient) (bool, erro
 func (k archiveKey) addLocation(s *cli.Session) {
 	for _, path := range k.lacking() {
 		if err := keyfile.Append(path, k.archive); err != nil {
-			s.Noticef("note: the archive's location was not added to %s: %v; keep this with the key: --archive %s", path, err, command.Quote(k.archive.Location))
+			flags := "--archive " + command.Quote(k.archive.Location)
+			if k.archive.Writer != "" {
+				flags += " --trusted-writer " + command.Quote(k.archive.Writer)
+			}
+			s.Noticef("note: the archive's location was not added to %s: %v; keep this with the key: %s", path, err, flags)
 		} else {
 			s.Noticef("added the archive's location to %s; update your copies of that file", path)
 		}

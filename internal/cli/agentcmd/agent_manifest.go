@@ -121,7 +121,7 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 			return err
 		}
 	}
-	if err := o.keepProtection(replaced); err != nil {
+	if err := o.keepProtection(replaced.Spec); err != nil {
 		return err
 	}
 	if err := o.completeFiles(ctx, cluster, k, installed); err != nil {
@@ -136,6 +136,9 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	options, _, err := o.options(ctx, cluster, k)
 	if err != nil {
 		return err
+	}
+	if was := agent.OptionsOf(replaced.ObjectMeta, replaced.Spec); was.SignKey == options.SignKey {
+		options.Writer = was.Writer
 	}
 	if options.Folder != "" && options.Node == "" && !o.sharedFolder {
 		options.Node = slices.DeleteFunc(facts.AgentsEtcd(cluster).Nodes, func(node string) bool { return slices.Contains(options.Nodes.Except, node) })[0]
@@ -182,7 +185,7 @@ func (o *manifestOptions) keepProtection(replaced corev1.PodSpec) error {
 // installedAgent returns the pod of the installed agents, or nil, and their node if they have only one. After an error, both
 // are what could be read. replaced is the pod of the DaemonSet with the manifest's name.
 func (o *manifestOptions) installedAgent(ctx context.Context, c discover.Cluster, k *connect.Kubernetes) (
-	pod *corev1.PodSpec, node string, replaced corev1.PodSpec, err error,
+	pod *corev1.PodSpec, node string, replaced corev1.PodTemplateSpec, err error,
 ) {
 	ctx, cancel := context.WithTimeout(ctx, connect.APITimeout)
 	defer cancel()
@@ -197,7 +200,7 @@ func (o *manifestOptions) installedAgent(ctx context.Context, c discover.Cluster
 	switch set, err := k.Apps.DaemonSets(o.space).Get(ctx, o.name, metav1.GetOptions{}); {
 	case err == nil: // its pods may be older, or gone
 		template := set.Spec.Template
-		return &template.Spec, cmp.Or(agent.OptionsOf(template.ObjectMeta, template.Spec).Node, node), template.Spec, nil
+		return &template.Spec, cmp.Or(agent.OptionsOf(template.ObjectMeta, template.Spec).Node, node), template, nil
 	case !apierrors.IsNotFound(err):
 		return pod, node, replaced, fmt.Errorf("read DaemonSet %s/%s: %w", o.space, o.name, err)
 	case apierrors.IsForbidden(unlisted): // as for install, the rights for one namespace are enough

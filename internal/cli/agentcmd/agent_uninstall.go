@@ -15,7 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
-const uninstallLong = `Stops the continuous backup, and removes all that agent install has made: the agents, their Secret,
+const uninstallLong = `Stops the continuous backup, and removes all that agent install has made: the agents, their Secrets,
 the CronJob that defragments, and the program on the nodes.
 
 The archive and your private key stay, so you can still restore from them.`

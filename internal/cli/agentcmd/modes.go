@@ -37,7 +37,7 @@ func declareInCluster(s *cli.Session, c *cobra.Command, always string, modes ...
 }
 
 func declareInstall(s *cli.Session, c *cobra.Command) {
-	declareInCluster(s, c, "agent-name agent-namespace defrag dry-run force helper-image image node skip-store-check "+daemonFlags+" "+podFlags,
+	declareInCluster(s, c, "agent-name agent-namespace defrag dry-run force helper-image image node sign skip-store-check "+daemonFlags+" "+podFlags,
 		withCronJob, withBucket, withEncryption, cli.Mode{Name: "without --image", On: cli.Without("image"), Uses: "program"})
 }
 

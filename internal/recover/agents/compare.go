@@ -44,11 +44,36 @@ var defaults = []string{
 	"--keep-daily 14 --keep-within 48h", "--keep-within 48h --keep-daily 14",
 }
 
+// defaultRules are the settings to which a first agent install adds.
+var defaultRules = map[string][]string{"--keep-within": {"--keep-within", "48h", "--keep-daily", "14"}}
+
+// dropping returns the flags with which agent install ends the rules and keys that a group of settings no longer has.
+func dropping(was, now []string) (flags []string) {
+	if slices.Contains(now, "--keep-all") || slices.Contains(now, "--no-encryption") {
+		return nil
+	}
+	for i, flag := range was {
+		switch {
+		case flag == "--recipient" && !slices.Contains(now, was[i+1]):
+			flags = append(flags, "--drop-recipient", was[i+1])
+		case slices.Contains(now, flag):
+		case flag == "--keep-all":
+			flags = slices.Concat(flags, []string{"--keep-all=false"}, dropping(defaultRules["--keep-within"], now))
+		case flag == "--max-size", strings.HasPrefix(flag, "--keep-"):
+			flags = append(flags, flag, "0")
+		}
+	}
+	if len(was) == 2 && was[0] == "--max-size" { // it kept all that fitted
+		flags = slices.Concat(flags, dropping([]string{"--keep-all"}, now))
+	}
+	return flags
+}
+
 func missing(a Agent) Gap {
 	args, needs := []string{cmp.Or(a.Place, a.Location, rerun.Location.String())}, []string(nil)
 	for _, name := range slices.Sorted(maps.Keys(a.Settings)) {
 		if !slices.Contains(defaults, strings.Join(a.Settings[name], " ")) {
-			args = append(args, a.Settings[name]...)
+			args = slices.Concat(args, a.Settings[name], dropping(defaultRules[name], a.Settings[name]))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(a.Secrets)) {
@@ -74,13 +99,13 @@ func older(restored, latest Agent) Gap {
 	given := len(args)
 	for _, name := range slices.Sorted(maps.Keys(latest.Settings)) {
 		if !slices.Equal(latest.Settings[name], restored.Settings[name]) {
-			args = append(args, latest.Settings[name]...)
+			args = slices.Concat(args, latest.Settings[name], dropping(restored.Settings[name], latest.Settings[name]))
 		}
 	}
 	if latest.StoreCA && !restored.StoreCA {
 		args, needs = append(args, "--store-ca", rerun.File.String()), append(needs, "put the store's CA in FILE")
 	}
-	if len(args) > given {
+	if len(args) > given || latest.Signs && !restored.Signs { // install signs if the archive is signed
 		problems = append(problems, "older settings")
 	}
 	for _, name := range slices.Sorted(maps.Keys(latest.Secrets)) {

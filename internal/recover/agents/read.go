@@ -56,6 +56,7 @@ type Agent struct {
 	Program  string              `json:"program,omitempty"` // the copy that it runs; empty if that is in its image
 	Node     string              `json:"node,omitempty"`    // the only one that it runs on
 	StoreCA  bool                `json:"storeCA,omitempty"`
+	Signs    bool                `json:"signs,omitempty"`
 	// Secrets has the revision of the last change to each Secret that it uses, or 0 if that doesn't exist.
 	Secrets map[string]int64 `json:"secrets,omitempty"`
 	// Checksums are of the values in those Secrets that can be read. They are too short to give the values away.
@@ -76,6 +77,14 @@ func (a Agent) sameAs(b Agent) bool { return a.Namespace == b.Namespace && a.Nam
 
 // ownSecret is the Secret into which agent install copies the store's keys.
 func (a Agent) ownSecret() string { return a.Name + "-store" }
+
+// ownSignKey is the Secret in which agent install puts the signing key again; "" if a chart or a manifest has made the agent.
+func (a Agent) ownSignKey() string {
+	if !a.Installed {
+		return ""
+	}
+	return agent.SignSecret(a.Name)
+}
 
 // Read returns the agents in the newest revision of a state. prefix is that of all keys, with the last slash.
 func Read(ctx context.Context, state past.Source, prefix string) (found []Agent, err error) {
@@ -116,16 +125,17 @@ func parse(name string, kv past.KeyValue) (a Agent, ok bool) {
 	if place, err := store.ParseLocation(agent.Flag(pod, "--archive")); err == nil { // it drops keys in a URL
 		a.Location = place.Text()
 	}
+	a.Signs = options.SignKey != ""
 	a.envFrom, a.Checksums = options.EnvFrom, map[string]uint32{}
 	for _, secret := range []string{options.EnvFrom, options.SignKey} {
-		if secret != "" {
+		if secret != "" && secret != a.ownSignKey() {
 			a.Secrets[secret] = 0
 		}
 	}
 	return a, set.Spec.Template.Labels["app.kubernetes.io/name"] == usualName && set.DeletionTimestamp == nil
 }
 
-// keptTogether are the flags of an agent that agent install has too. It replaces each group as a whole.
+// keptTogether are the flags of an agent that agent install has too. A group is given as a whole.
 var keptTogether = [][]string{
 	{"--archive-name"}, {"--archive-etcd"}, {"--every"}, {"--flush"}, {"--prove-every"}, {"--spool-max"}, {"--rate"}, {"--metrics"}, {"--agent-port"},
 	{"--recipient", "--no-encryption"},
@@ -153,7 +163,7 @@ func settingsOf(a Agent, pod corev1.PodSpec, o agent.Options) map[string][]strin
 		}
 	}
 	set("--env-from", o.EnvFrom, o.EnvFrom != a.ownSecret())
-	set("--sign-key-from", o.SignKey, true)
+	set("--sign-key-from", o.SignKey, o.SignKey != a.ownSignKey())
 	set("--service-account", o.ServiceAccount, true)
 	set("--image", o.Image, o.Program == "")
 	set("--node", o.Node, o.Folder == "") // for a folder, install chooses the node

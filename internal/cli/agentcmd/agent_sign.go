@@ -1,0 +1,192 @@
+package agentcmd
+
+import (
+	"context"
+	"crypto/ed25519"
+	"encoding/pem"
+	"fmt"
+	"slices"
+
+	"golang.org/x/crypto/ssh"
+
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyfile"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/protection"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// signing is how the agents will sign.
+type signing struct {
+	secret string             // empty if they don't
+	key    ed25519.PrivateKey // nil if they don't
+	create bool               // install creates the Secret
+	// orphans means that the archive has backups without this signature, which readers refuse and the agents don't prune.
+	orphans bool
+}
+
+// signingFacts are what decides on signing, besides the flags.
+type signingFacts struct {
+	id        store.ArchiveID
+	installed agent.Installed
+	stays     bool         // the installed agents write this archive
+	bases     []store.Base // of the archive; none if this machine doesn't use the store
+	noted     []string     // what the key files have as this archive's writer; "" for an entry without one
+	// read returns the key in a Secret.
+	read func(secret string) (ed25519.PrivateKey, error)
+}
+
+// signed reports whether the archive is known to be signed.
+func (f signingFacts) signed() bool {
+	byAgents := f.stays && f.installed.Options().SignKey != ""
+	return byAgents || len(protection.Signers(f.bases)) > 0 || f.notedSigned()
+}
+
+func (f signingFacts) notedSigned() bool {
+	return slices.ContainsFunc(f.noted, func(writer string) bool { return writer != "" })
+}
+
+// unsigned reports whether the archive may have had a writer that doesn't sign.
+func (f signingFacts) unsigned() bool {
+	byAgents := f.installed.Template() != nil && f.installed.Options().SignKey == "" // their location may only be spelled otherwise
+	return byAgents || slices.Contains(f.noted, "") || slices.ContainsFunc(f.bases, func(b store.Base) bool { return b.Signer == nil })
+}
+
+// chooseSigning decides whether the agents sign, and with which key. New agents do. Those that go on with an unsigned archive
+// do only with --sign, because its earlier backups are then no longer read.
+func (o *installOptions) chooseSigning(f signingFacts) (s signing, err error) {
+	own, asked := agent.SignSecret(o.name), o.sign && o.flags.Changed("sign")
+	switch {
+	case !o.sign && f.signed():
+		return s, otherArchive("--sign=false", "signed")
+	case !o.sign:
+		return s, nil
+	case o.signFrom != "" && (o.signFrom != own || o.flags.Changed("sign-key-from")):
+		s.secret = o.signFrom
+	case !asked && f.unsigned() && !f.signed():
+		return s, nil
+	default:
+		s.secret, s.create = own, f.installed.SignKey == nil
+	}
+	if s.create {
+		s.key, err = o.newSigner(f, asked)
+	} else {
+		s.key, err = f.read(s.secret)
+	}
+	if err != nil {
+		return s, err
+	}
+	public := keyfile.Public(s.key)
+	s.orphans = f.unsigned() && !f.signed() || slices.ContainsFunc(f.bases, func(b store.Base) bool { return !public.Equal(b.Signer) })
+	return s, nil
+}
+
+// newSigner returns the key for a new Secret: the one that a key file gives, and of several the one that has signed before.
+func (o *installOptions) newSigner(f signingFacts, asked bool) (ed25519.PrivateKey, error) {
+	identities := o.key.identities
+	if o.key.fresh == nil { // a file that opens no new backup may be lost
+		identities = nil
+		for _, file := range o.key.opening {
+			identities = append(identities, file.identities...)
+		}
+	}
+	if signers := keyfile.Signers(identities, f.id); len(signers) > 0 {
+		earlier := protection.Signers(f.bases)
+		return signers[max(slices.IndexFunc(signers, func(k ed25519.PrivateKey) bool { return protection.Has(earlier, keyfile.Public(k)) }), 0)], nil
+	}
+	if f.signed() && !asked {
+		return nil, cli.Usagef("this archive is signed, and its readers would not know a new signing key").Hints(
+			command.Textf("sign as before, with the key file of the first install: %s", rerun.Set("--identity", rerun.File)),
+			command.Textf("or with the key in your own Secret: %s", rerun.Set("--sign-key-from", rerun.Secret)),
+			command.Textf("or create a new key, which readers then need as --trusted-writer: %s", rerun.Add("--sign")))
+	}
+	_, key, err := ed25519.GenerateKey(nil)
+	return key, err
+}
+
+// protect refuses agents that would weaken their archive, and adds the signing key to a request whose store was tried.
+func (o *installOptions) protect(ctx context.Context, site *agentSite, id store.ArchiveID, r *agent.Request) (err error) {
+	f := signingFacts{id: id, installed: site.installed, noted: o.key.writersOf(o.place, id)}
+	if template := site.installed.Template(); template != nil {
+		f.stays = o.keepsArchive(template.Spec)
+	}
+	f.read = func(secret string) (ed25519.PrivateKey, error) {
+		return agent.ReadSignKey(ctx, site.Client.CoreV1(), o.space, secret)
+	}
+	keys := store.Keys{Identities: o.key.identities}
+	if r.Store.Bucket != nil {
+		if r.Archive, err = store.NewArchive(r.Store.Bucket, id, keys); err != nil {
+			return err
+		}
+		if f.bases, err = r.Archive.AllBases(ctx); err != nil {
+			return fmt.Errorf("check how the archive is protected (--skip-store-check leaves that to the agents): %w", err)
+		}
+		if o.key.locked, err = o.key.missesEarlier(ctx, r.Archive); err != nil {
+			return err
+		}
+	}
+	if o.NoEncryption && protection.Encrypted(f.bases) {
+		return otherArchive("--no-encryption", "encrypted")
+	}
+	if o.signing, err = o.chooseSigning(f); err != nil {
+		return err
+	}
+	return o.signing.addTo(r, id, keys)
+}
+
+// addTo makes the agents of a request sign, and the caller check that when it reads the first backup.
+func (s signing) addTo(r *agent.Request, id store.ArchiveID, keys store.Keys) (err error) {
+	r.Options.SignKey, r.Options.Writer = s.secret, s.writer()
+	if s.create {
+		block, err := ssh.MarshalPrivateKey(s.key, cli.CommandName+" agent")
+		if err != nil {
+			return fmt.Errorf("make a signing key: %w", err)
+		}
+		r.SignKey = pem.EncodeToMemory(block)
+	}
+	if s.key != nil && r.Archive != nil {
+		keys.Trusted = []ed25519.PublicKey{keyfile.Public(s.key)}
+		r.Archive, err = store.NewArchive(r.Store.Bucket, id, keys)
+	}
+	return err
+}
+
+// writer returns the public key, or "".
+func (s signing) writer() string {
+	if s.key == nil {
+		return ""
+	}
+	return store.WriterText(keyfile.Public(s.key))
+}
+
+// view shows the signing in a plan. wanted is the value of --sign.
+func (s signing) view(screen *render.Screen, wanted bool) {
+	switch {
+	case s.create:
+		views.Fact(screen, "signs", "with a key that it puts into Secret %s", s.secret)
+	case s.key != nil:
+		views.Fact(screen, "signs", "with the key in Secret %s", s.secret)
+	case wanted:
+		views.Fact(screen, "signs", "no, because the archive is not signed so far; --sign changes that")
+	default:
+		views.Fact(screen, "signs", "no: whoever can write to the store can forge a backup")
+	}
+	if s.orphans {
+		views.Fact(screen, "", "earlier backups lack this signature: the agents don't prune them, and unsigned ones are read only with --overrule unprotected")
+	}
+}
+
+// checkOwnSignKey refuses a signing key on this machine, which the agents can't read.
+func (o *agentOptions) checkOwnSignKey() error {
+	if o.SignKey == "" || o.signFrom != "" {
+		return nil
+	}
+	return cli.Usagef("%s names %s, which the agents can't read", cli.SignKeyEnv, o.SignKey).Hints(
+		command.Textf("put that key into a Secret: kubectl create secret generic etcd-sign-key -n %s --from-file=sign-key=%s",
+			command.Quote(o.space), command.Quote(o.SignKey)),
+		command.Textf("then name that Secret, or unset the variable: %s", rerun.Set("--sign-key-from", rerun.Secret)))
+}

@@ -1,0 +1,32 @@
+package agents
+
+import (
+	"strings"
+	"testing"
+)
+
+// agent install adds to what is installed, so the printed command has to end what the restore has brought back.
+func TestRestoredRulesAndKeysAreDroppedAgain(t *testing.T) {
+	for _, test := range []struct{ group, restored, latest, want string }{
+		{"--recipient", "--recipient age1old --recipient age1a", "--recipient age1a", "--recipient age1a --drop-recipient age1old"},
+		{"--keep-within", "--keep-within 48h --keep-daily 14", "--keep-within 72h", "--keep-within 72h --keep-daily 0"},
+		{"--keep-within", "--keep-within 48h", "--keep-all", "--keep-all"},
+		{"--keep-within", "--keep-all", "--keep-daily 3", "--keep-daily 3 --keep-all=false --keep-within 0"},
+	} {
+		with := func(flags string) Agent {
+			return Agent{Namespace: usualNamespace, Name: usualName, Installed: true, Settings: map[string][]string{test.group: strings.Fields(flags)}}
+		}
+		if got := strings.Join(older(with(test.restored), with(test.latest)).Install, " "); got != test.want {
+			t.Errorf("%+v: got %q", test, got)
+		}
+	}
+}
+
+func TestRestoredAgentsThatDoNotSignAreAGap(t *testing.T) {
+	restored := Agent{Namespace: usualNamespace, Name: usualName, Installed: true}
+	latest := restored
+	latest.Signs = true
+	if gap := older(restored, latest); !strings.Contains(gap.Problem, "older settings") || gap.Install == nil {
+		t.Errorf("got %+v", gap)
+	}
+}
