@@ -239,3 +239,21 @@ func TestPauseAndAnotherNamespaceEndAnAccident(t *testing.T) {
 	}
 	s.wantAccidents("", "[settings shop shop] 4", "[agent agent] 2")
 }
+
+// Each full backup has the minutes before it, so such a time needs no other state in its place.
+func TestTimeInTheHistoryOfALaterBase(t *testing.T) {
+	s := newStage(t)
+	const settings = "configmaps/default/settings"
+	s.put(settings, `/"data": {"v": "1"}`)
+	archive, _ := s.nextDay()
+	s.pass(time.Since(s.clock))
+	s.compact()
+	s.put(settings, `/"data": {"v": "2"}`)
+	s.pass(time.Since(s.clock))
+	at := time.Now().UTC().Format(time.RFC3339Nano)
+	s.pass(time.Since(s.clock) + time.Millisecond)
+	s.remove(settings)
+	s.newArchive()
+	s.neverSays(s.says(0, "undelete cm/settings --at "+at+" --archive "+archive+atOnce), "the last backup before")
+	s.want(true, settings)
+}
