@@ -19,7 +19,8 @@ func Archive(ctx context.Context, a *store.Archive) (health.Archive, error) {
 	}
 	all := make([]*store.Contents, len(timelines))
 	for i, t := range timelines {
-		if all[i], err = a.Contents(ctx, t); err != nil {
+		all[i], err = a.Contents(ctx, t)
+		if err != nil {
 			return health.Archive{}, err
 		}
 	}
@@ -48,7 +49,8 @@ func Pace(ctx context.Context, a *store.Archive, all []*store.Contents) (live *s
 	if a.Origin().Proven {
 		all = slices.Clone(all)
 		for i, c := range all {
-			if all[i], err = a.Signed(ctx, c); err != nil {
+			all[i], err = a.Signed(ctx, c)
+			if err != nil {
 				return nil, pace, err
 			}
 		}

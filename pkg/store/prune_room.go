@@ -42,7 +42,8 @@ func (a *Archive) recordWithRoom(ctx context.Context, p *Pruning) error {
 				return errors.Join(full, err)
 			}
 		}
-		if full = a.recordHoles(ctx, p); !IsFull(full) {
+		full = a.recordHoles(ctx, p)
+		if !IsFull(full) {
 			return full
 		}
 	}

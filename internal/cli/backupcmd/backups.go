@@ -195,7 +195,8 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 func readContents(ctx context.Context, a *store.Archive, timelines []store.Timeline) (all []*store.Contents, err error) {
 	all = make([]*store.Contents, len(timelines))
 	for i, t := range timelines {
-		if all[i], err = a.Contents(ctx, t); err != nil {
+		all[i], err = a.Contents(ctx, t)
+		if err != nil {
 			return nil, err
 		}
 	}
