@@ -24,7 +24,8 @@ func (o Observer) hashes(ctx context.Context, f *cluster.Observation, fresh bool
 			return true
 		}
 		reachable := m.Client != nil || fresh // etcdctl needs a process for each call
-		return !corrupt && !(reachable && view.Healthy && view.Agreement == etcd.Agrees)
+		fit := reachable && view.Healthy && view.Agreement == etcd.Agrees
+		return !corrupt && !fit
 	})
 	if !corrupt && (len(voters) < 2 || f.Disagree) {
 		return nil

@@ -8,6 +8,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
+// needSameData are the operations that different hashes block.
+const needSameData = ChangeMembers | Promote | DisarmCorrupt | Defragment | Compact
+
 // differentData finds members whose hashes or revisions differ. A new member copies the leader's data, and the removal of
 // a good one may give the damaged data a majority. A defragmentation could make an odd member the leader, and a compaction
 // deletes the history that shows which writes differ.
@@ -21,7 +24,7 @@ func (f facts) differentData() []Finding {
 		text, fix = odd[0].Name+" has other data than the majority", f.fixForOdd(odd)
 	}
 	found := newFinding(etcd.AtRisk, etcd.LevelCritical, text, fix)
-	found.blocks = ChangeMembers | Promote | DisarmCorrupt | Defragment | Compact // etcd may have raised CORRUPT for another member
+	found.blocks = needSameData // etcd may have raised CORRUPT for another member
 	found.explains, found.odd = []string{"H20", "H40", "H48"}, outvotedOf(odd)
 	return []Finding{found}
 }

@@ -53,7 +53,7 @@ func allRules() []rule {
 	return []rule{
 		{id: split, scope: ofData, blocks: ChangeMembers | Compact, check: facts.separateClusters},
 		{id: empty, scope: ofData, blocks: ChangeMembers | Compact, after: []ID{split}, check: facts.emptiness},
-		{id: differentData, scope: ofData, blocks: ChangeMembers | Promote | DisarmCorrupt | Defragment | Compact, after: []ID{split, empty}, check: facts.differentData},
+		{id: differentData, scope: ofData, blocks: needSameData, after: []ID{split, empty}, check: facts.differentData},
 		{id: "refounded", scope: ofData, check: facts.refounded},
 		{id: "etcd", scope: ofRaft, after: []ID{split, empty, clone}, check: facts.explained},
 		{id: clone, scope: ofData, check: facts.clonedData},
