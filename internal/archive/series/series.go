@@ -34,7 +34,7 @@ const timeLayout = "20060102T150405Z"
 
 var (
 	namePattern = regexp.MustCompile(`^(etcd-.*)-(\d{8}T\d{6}Z)(?:-([0-9a-f]{8})-r(\d+)|-[0-9a-f]{8}-r\d+-doubtful)?\.db(?:\.age)?$`)
-	// partPattern matches the temporary name that package durable gives to a file.
+	// partPattern matches the temporary name that earlier builds gave to a file, and left when they were killed.
 	partPattern = regexp.MustCompile(`^\.(.*)\.\d+\.part$`)
 )
 

@@ -28,7 +28,7 @@ func (o *exportOptions) encrypts() bool { return len(o.encryptFor) > 0 }
 
 // plainDir returns the folder for the plain database. That of an encrypted file may be on a share, and gets no plain text.
 func (o *exportOptions) plainDir() (string, error) {
-	if o.encrypts() {
+	if o.encrypts() || o.ScratchDir != "" {
 		return source.ScratchDir(o.ScratchDir)
 	}
 	return filepath.Dir(o.file), nil
