@@ -75,12 +75,14 @@ func (s *spool) create() (*spoolFile, error) {
 	f := &spoolFile{spool: s, sum: sha256.New()}
 	var err error
 	if s.folder != nil {
-		if f.named, err = s.folder.Create(); err == nil {
+		f.named, err = s.folder.Create()
+		if err == nil {
 			return f, nil
 		}
 		s.notKept(err)
 	}
-	if f.scratch, err = tmpfile.NewScratch(s.dir); err != nil {
+	f.scratch, err = tmpfile.NewScratch(s.dir)
+	if err != nil {
 		return nil, fmt.Errorf("make a spool file: %w", err)
 	}
 	return f, nil

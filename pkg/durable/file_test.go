@@ -191,7 +191,8 @@ func TestCreateRemovesWhatAKilledProcessLeft(t *testing.T) {
 	if err := killed.Handle().Close(); err != nil {
 		t.Fatal(err)
 	}
-	if next, err = Create(path, false); err != nil {
+	next, err = Create(path, false)
+	if err != nil {
 		t.Fatal(err)
 	}
 	next.Discard()

@@ -123,7 +123,8 @@ func (b *builder) makeWork(target Target) error {
 	if err != nil {
 		return err
 	}
-	if w.dir, w.unlock, err = partial.Mkdir(w.result()); err != nil {
+	w.dir, w.unlock, err = partial.Mkdir(w.result())
+	if err != nil {
 		return err
 	}
 	b.works = append(b.works, w)
