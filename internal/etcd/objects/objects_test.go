@@ -34,7 +34,9 @@ func TestOnlyDamageIsReported(t *testing.T) {
 		for range 2 * kept {
 			s.add("/own", etcd.KeyValue{Key: "/own/configmaps/shop/a", Value: []byte(value)})
 		}
-		if (s.Damaged > 0) != damaged || s.Damaged+s.Decoded+s.Encrypted+s.Unknown != 2*kept || len(s.DamagedKeys)+len(s.UnknownKeys) > kept || len(s.Largest) != kept {
+		counted := s.Damaged+s.Decoded+s.Encrypted+s.Unknown == 2*kept
+		bounded := len(s.DamagedKeys)+len(s.UnknownKeys) <= kept && len(s.Largest) == kept
+		if (s.Damaged > 0) != damaged || !counted || !bounded {
 			t.Errorf("%q: %+v", value, s)
 		}
 	}

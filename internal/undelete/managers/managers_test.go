@@ -42,7 +42,10 @@ func TestReturned(t *testing.T) {
 		"to all who shared it, and to one who has lost all": {
 			now:  []string{`helm Update {"f:x":{}}`, `us Update {"f:list":{"k:{\"name\":\"a\"}":{".":{},"f:image":{}}}}`},
 			then: []string{`helm Apply {"f:list":{"k:{\"name\":\"a\"}":{".":{},"f:image":{}}}}`, `argo Apply {"f:list":{"k:{\"name\":\"a\"}":{}}}`},
-			want: []string{`helm Update {"f:x":{}}`, `helm Apply {"f:list":{"k:{\"name\":\"a\"}":{".":{},"f:image":{}}}}`, `argo Apply {"f:list":{"k:{\"name\":\"a\"}":{}}}`},
+			want: []string{
+				`helm Update {"f:x":{}}`,
+				`helm Apply {"f:list":{"k:{\"name\":\"a\"}":{".":{},"f:image":{}}}}`, `argo Apply {"f:list":{"k:{\"name\":\"a\"}":{}}}`,
+			},
 		},
 		"what we did not write stays with a newer manager": {
 			now:  []string{`argo Apply {"f:a":{}}`, `us Update {"f:b":{}}`},
