@@ -155,11 +155,11 @@ func newDecrypter(provider string, secret []byte) (decrypter, error) {
 }
 
 // Decrypt decrypts the value of an etcd key, for example "/registry/secrets/shop/password". ok is false if no key fits.
-// The result may be compressed, or have an unknown format.
+// The result may be compressed, or have an unknown format, but is not encrypted.
 func (k Keys) Decrypt(path string, value []byte) (plain []byte, ok bool) {
 	name := EncryptionKey(value)
 	for _, open := range k[name] {
-		if plain := open(path, value[len(name)+1:]); plain != nil {
+		if plain := open(path, value[len(name)+1:]); plain != nil && !bytes.HasPrefix(plain, encryptedPrefix) {
 			return plain, true
 		}
 	}
