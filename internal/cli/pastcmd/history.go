@@ -128,7 +128,8 @@ func viewHistory(s *render.Screen, found objectHistory) {
 			read += fmt.Sprintf(", from %s to %s", render.Time(found.Begin), render.Time(found.End))
 		}
 		if found.ChangedBefore > 0 {
-			s.Text(0, fmt.Sprintf("%s was changed at revision %d, but only the time after that was read: %s", found.Object, found.ChangedBefore, read), render.Plain)
+			earlier := fmt.Sprintf("%s was changed at revision %d", found.Object, found.ChangedBefore)
+			s.Text(0, earlier+", but only the time after that was read: "+read, render.Plain)
 			return
 		}
 		s.Text(0, fmt.Sprintf("no change of %s %s", found.Object, read), render.Plain)

@@ -226,7 +226,9 @@ func TestManifestFileThatCannotBeRead(t *testing.T) {
 
 func TestPauseAndAnotherNamespaceEndAnAccident(t *testing.T) {
 	s := newStage(t)
-	all := []string{"daemonsets/kube-system/agent", "clusterroles/agent", "deployments/shop/web", "configmaps/blog/settings", "namespaces/shop", "clusterroles/shop"}
+	all := []string{
+		"daemonsets/kube-system/agent", "clusterroles/agent", "deployments/shop/web", "configmaps/blog/settings", "namespaces/shop", "clusterroles/shop",
+	}
 	for _, path := range all {
 		s.put(path)
 	}
