@@ -57,7 +57,7 @@ func (f NodeFolder) Nodes(ctx context.Context) ([]string, error) {
 	return slices.DeleteFunc(names, func(name string) bool { return !nodePattern.MatchString(name) }), err
 }
 
-// List returns a node's objects, the newest first.
+// List returns a node's objects, the newest first. It leaves out those from before the archive was signed.
 func (f NodeFolder) List(ctx context.Context, node string) (list []NodeObject, err error) {
 	if !nodePattern.MatchString(node) {
 		return nil, fmt.Errorf("%q is not the name of a node", node)
@@ -70,6 +70,9 @@ func (f NodeFolder) List(ctx context.Context, node string) (list []NodeObject, e
 			}
 		}
 	}
+	list = slices.DeleteFunc(list, func(o NodeObject) bool { // they are never pruned, and would look damaged for good
+		return o.Time.Before(f.Archive.keys.ProtectedSince) && errors.Is(f.Check(ctx, o), ErrOrigin)
+	})
 	slices.SortFunc(list, func(a, b NodeObject) int { return cmp.Or(b.Time.Compare(a.Time), b.Stored.Compare(a.Stored)) })
 	return list, err
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// TestSigned: the first writer signs and the second doesn't. A user who trusts the first can
+// TestSigned: two writers sign with different keys. A user who trusts the first can
 // restore its data, by revision and by time, and nothing that depends on the second.
 func TestSigned(t *testing.T) {
 	t.Parallel()
@@ -39,9 +39,11 @@ func TestSigned(t *testing.T) {
 	f.reached(w.puts(t, client, 5))
 	f.stop()
 	between := time.Now() // only later records prove that nothing changed until now
-	f = a.follow(cluster.Clients(), nil)
-	unsigned := w.puts(t, client, 10)
-	f.reached(unsigned)
+	f = a.follow(cluster.Clients(), func(o *backup.ArchiveOptions) {
+		o.Archive = a.open(store.Keys{Recipients: []age.Recipient{a.identity.Recipient()}, Signer: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))})
+	})
+	untrusted := w.puts(t, client, 10)
+	f.reached(untrusted)
 	after := time.Now()
 	f.reached(w.puts(t, client, 5))
 	f.stop()
@@ -55,7 +57,7 @@ func TestSigned(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for revision, want := range map[int64]error{signed: nil, signed - 3: nil, unsigned - 9: store.ErrOrigin, unsigned: store.ErrOrigin} {
+	for revision, want := range map[int64]error{signed: nil, signed - 3: nil, untrusted - 9: store.ErrOrigin, untrusted: store.ErrOrigin} {
 		if err := restoreOne(t, trusting, c, revision, w[revision]); !errors.Is(err, want) {
 			t.Errorf("revision %d: %v, want %v", revision, err, want)
 		}

@@ -36,7 +36,8 @@ func TestAgentJourney(t *testing.T) {
 	wantFiles(t, o.dir)
 	wantNoAgent(t)
 
-	o.install("").wantStdout(t, "creates archive-key.txt", "copies your keys", "an administrator of the cluster", "the same hash as on", "stored for node0, node1, node2",
+	o.install("").wantStdout(t, "creates archive-key.txt", "copies your keys", "kubectl-etcd-agent-sign-key",
+		"an administrator of the cluster", "the same hash as on", "stored for node0, node1, node2",
 		"archive-key.txt opens the backup", "ok: etcd is backed up to "+o.store.endpoint+"/bucket/etcd")
 	o.runIn(nil, "agent status").wantStdout(t, "node2: ", "unchanged since")
 	o.wantNodeFiles()
@@ -79,6 +80,7 @@ func TestAgentJourney(t *testing.T) {
 	alone := o.runIn(o.store.env()[:2], "verify --identity archive-key.txt")
 	alone.wantExit(t, 0)
 	alone.wantStderr(t, "archive-key.txt names")
+	alone.wantStdout(t, "written by SHA256:")
 }
 
 // wantNodeFiles checks that the key opens one version of each node's files, which has the node's own keys.

@@ -37,6 +37,7 @@ type archiveKey struct {
 	archive keyfile.Archive // for their comments
 
 	earlier []string // the installed agents' recipients, if they change
+	untried bool     // the archive has encrypted backups of other agents, and there are no identities to try
 	locked  bool     // the archive has backups that identities don't open
 }
 
@@ -87,9 +88,9 @@ func (o *installOptions) chooseKey() (err error) {
 	case err != nil:
 		return cli.BadRecipient(fmt.Errorf("%w: %w", store.ErrKeys, err))
 	case !opens && needed:
-		public := append(rerun.Each(keyfile.Recipients(o.key.identities)), rerun.Key)[0]
+		public := append(keyfile.Recipients(o.key.identities), "with its public key")[0]
 		return cli.Usagef("%s is not the private key of any recipient", o.key.file).Hint(
-			"to encrypt for that key too, name its public key: %s", rerun.Set("--recipient", public))
+			"to encrypt for that key too, add --recipient %s", public)
 	case !opens:
 		o.key.identities = nil
 	}
@@ -140,6 +141,8 @@ func (k archiveKey) viewEarlier(s *render.Screen) {
 		views.Fact(s, "", "%s, and need the private key of %s", keep, strings.Join(k.earlier, " or "))
 	case k.locked:
 		views.Fact(s, "", "%s, and %s doesn't open them", keep, k.file)
+	case k.untried:
+		views.Fact(s, "", "if the archive had another key so far, %s", keep)
 	}
 }
 

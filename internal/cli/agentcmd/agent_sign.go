@@ -129,6 +129,7 @@ func (o *installOptions) protect(ctx context.Context, site *agentSite, id store.
 			return err
 		}
 	}
+	o.key.untried = len(o.key.identities) == 0 && site.installed.Template() == nil && protection.Encrypted(f.bases)
 	if o.NoEncryption && protection.Encrypted(f.bases) {
 		return otherArchive("--no-encryption", "encrypted")
 	}

@@ -19,6 +19,7 @@ const (
 	foreign   aside = "another cluster"
 	unchecked aside = "perhaps another cluster: a full backup to compare can't be read"
 	untrusted aside = "not signed by a trusted writer"
+	plain     aside = "not encrypted, although the archive is"
 	unplaced  aside = "without its timeline.json, and not newer than the others"
 )
 
@@ -64,6 +65,9 @@ func (l *lineage) trace(ctx context.Context, usable []*store.Contents) (err erro
 		switch {
 		case !isTrusted(c) && slices.ContainsFunc(usable, isTrusted):
 			why = untrusted
+			if errors.Is(c.Bases[0].Refused, store.ErrPlain) {
+				why = plain
+			}
 		case len(l.line) == 0:
 		case !slices.ContainsFunc(l.line, func(own *store.Contents) bool { return sameName(own, c) }):
 			why = foreign
