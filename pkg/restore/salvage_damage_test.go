@@ -131,8 +131,21 @@ func FuzzSalvage(f *testing.F) {
 func TestSalvageWarnsOfZerosInAValue(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
-	etcdtest.Put(t, cluster.Open(0).Raw(), "large", "v"+string(make([]byte, 4096))+"v")
+	etcdtest.Put(t, cluster.Open(0).Raw(), "large", strings.Repeat("v", 5*4096))
 	cluster.Members[0].Stop()
+	path := filepath.Join(cluster.Members[0].Dir, "member", "snap", "db")
+	database, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for block, inside := 0, bytes.Repeat([]byte("v"), 3*4096); block < len(database); block += 4096 {
+		if bytes.HasPrefix(database[block:], inside) {
+			clear(database[block+4096:][:4096])
+		}
+	}
+	if err := os.WriteFile(path, database, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	s, err := Salvage(t.Context(), filepath.Join(cluster.Members[0].Dir, "member"), 0, filepath.Join(t.TempDir(), "out.db"))
 	if err != nil || len(s.Warnings()) != 1 || !strings.Contains(s.Warnings()[0].String(), "1 value, such as large") {
 		t.Errorf("%+v, %v", s, err)
