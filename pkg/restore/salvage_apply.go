@@ -107,7 +107,8 @@ func applyLog(ctx context.Context, dataDir, logDir string, until int64, path str
 			err = damagedDatabase(fmt.Errorf("%w: etcd's own code fails on it: %v", snapshot.ErrDamaged, cause))
 		}
 	}()
-	if a, err = newApplier(path); err != nil {
+	a, err = newApplier(path)
+	if err != nil {
 		return nil, err
 	}
 	s, err := a.applyLog(ctx, dataDir, logDir, until)

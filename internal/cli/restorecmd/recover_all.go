@@ -74,11 +74,11 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*remote.Node) (
 				"take a snapshot there, and recover from that file", n.Member))
 		}
 	}
-	shown := &recoverPlan{Nodes: nodes}
-	var archive *planning.Archive
-	if shown.archive, archive, err = o.archiveFor(ctx, nodes); err != nil {
+	opened, archive, err := o.archiveFor(ctx, nodes)
+	if err != nil {
 		return err
 	}
+	shown := &recoverPlan{Nodes: nodes, archive: opened}
 	if shown.archive != nil {
 		defer shown.archive.Close() //nolint:errcheck // only read
 	}

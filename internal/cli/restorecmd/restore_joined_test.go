@@ -29,7 +29,9 @@ func TestStepsStopNodesThatJoinedLater(t *testing.T) {
 	if got := otherNodes(planned, []corev1.Node{node("a", "10.7.0.1"), node("b", "10.7.0.2")}); got != nil {
 		t.Errorf("in another cluster: %q", got)
 	}
-	members := []etcd.Member{{PeerURLs: planned[0].PeerURLs}, {Name: "b", PeerURLs: []string{"https://10.0.0.2:2380"}}, {PeerURLs: []string{"https://10.0.0.3:2380"}}}
+	members := []etcd.Member{
+		{PeerURLs: planned[0].PeerURLs}, {Name: "b", PeerURLs: []string{"https://10.0.0.2:2380"}}, {PeerURLs: []string{"https://10.0.0.3:2380"}},
+	}
 	if got := otherMembers(planned, members); !slices.Equal(got, []string{"10.0.0.3", "b"}) {
 		t.Errorf("by a member's data: %q", got)
 	}
@@ -53,10 +55,11 @@ func TestTheKubeconfigShowsNodesThatJoinedLater(t *testing.T) {
 	defer server.Close()
 	s, _, _ := clitest.NewSession(nil)
 	*s.Kube.KubeConfig, *s.Kube.APIServer = os.DevNull, server.URL
-	var err error
-	if s.Format, err = render.ParseFormat("json"); err != nil {
+	format, err := render.ParseFormat("json")
+	if err != nil {
 		t.Fatal(err)
 	}
+	s.Format = format
 	planned := []restore.Target{{Name: "a", PeerURLs: []string{"https://192.0.2.1:2380"}}}
 	o := &restoreOptions{Target: cli.NewTarget(s)}
 	if got := o.joinedSince(t.Context(), &restore.Plan{Members: planned, Build: planned}, &restore.StepOptions{}); !slices.Equal(got, []string{"b"}) {

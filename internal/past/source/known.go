@@ -62,8 +62,9 @@ type StoredAgent struct {
 // the UID of its namespace kube-system, or "". Of s.Agent, it needs only Getenv and Log.
 func KnownArchives(ctx context.Context, s Spec, cluster string, agents []StoredAgent) (known []Known) {
 	s.Archive.Etcd = s.Archive.etcdName()
-	var err error
-	if s.Archive, err = s.Archive.withKeys(); err != nil {
+	withKeys, err := s.Archive.withKeys()
+	s.Archive = withKeys
+	if err != nil {
 		known = append(known, Known{Candidate: Candidate{From: "the key file"}, Err: err})
 		s.Archive.keyFiles = &keyFiles{}
 	}
@@ -175,7 +176,8 @@ func (k Known) covers(other Known) bool {
 // listLocation lists the archive of a candidate. Without a name, that is each one in its location.
 func (s Spec) listLocation(ctx context.Context, c Candidate, cluster string) (found []Known) {
 	k := Known{Candidate: c, Reader: s.Archive}
-	if k.Reader.Default = false; !c.own {
+	k.Reader.Default = false
+	if !c.own {
 		k.Reader, k.Err = s.reach(ctx, c)
 	}
 	if k.Err == nil {
