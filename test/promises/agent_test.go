@@ -5,8 +5,11 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -120,12 +123,18 @@ func TestReleasedKeyFile(t *testing.T) {
 	if diff := cmp.Diff(want, noted); diff != "" {
 		t.Errorf("(-written +read)\n%s", diff)
 	}
-	location, err := store.ParseLocation(want[1].Location)
+	// Every location is listed, so a copy names the folder that has the archive here.
+	indexed, err := filepath.Abs("indexed")
 	if err != nil {
 		t.Fatal(err)
 	}
-	found, err := source.FindArchive(t.Context(), source.Spec{Archive: source.Archive{Identities: []string{"archive-key.txt"}}})
-	if err != nil || found.Location != location.Text() || found.Name != id.Name || found.Etcd != id.Etcd {
+	moved := filepath.Join(t.TempDir(), "archive-key.txt")
+	text := strings.NewReplacer(want[0].Location, indexed, want[1].Location, indexed).Replace(string(read(t, "archive-key.txt")))
+	if err := os.WriteFile(moved, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	found, err := source.FindArchive(t.Context(), source.Spec{Archive: source.Archive{Identities: []string{moved}}})
+	if err != nil || found.Location != indexed || found.Name != id.Name || found.Etcd != id.Etcd {
 		t.Errorf("it finds %s/%s in %s: %v", found.Name, found.Etcd, found.Location, err)
 	}
 }
