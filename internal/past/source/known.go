@@ -143,7 +143,7 @@ type UnclearArchiveError struct {
 }
 
 func (e *UnclearArchiveError) Error() string {
-	return fmt.Sprintf("it is not known which of the key file's %d archives is the newest: %s", len(e.Choices), e.Why)
+	return fmt.Sprintf("it is not known which of the key file's archives is the newest: %s", e.Why)
 }
 
 func (e *UnclearArchiveError) Unwrap() error { return &SeveralFoundError{e.Choices} }
