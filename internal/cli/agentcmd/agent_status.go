@@ -116,7 +116,7 @@ func (o *agentStatusOptions) proveAll(ctx context.Context, k *connect.Kubernetes
 			return cli.WithHint(fmt.Errorf("prove the backup on %s: %w", writer.Node, err), "run this again: %s", cli.SameAgain)
 		}
 		if proof.Outcome == agent.Skipped {
-			o.Warn(warning.Advisory("the proof was skipped: %s; run this again when that is fixed", proof.Reason))
+			o.Warn(warning.Shortfall("the proof was skipped: %s; run this again when that is fixed", proof.Reason))
 		}
 	}
 	return nil

@@ -52,7 +52,7 @@ func (u *undeleter) offerOmissions(ctx context.Context, plan *undelete.Plan) (*u
 	}
 	wider, err := plan.With(ctx, more, u.client)
 	if err != nil { // the first plan may have the only copy of its objects
-		u.Warn(warning.Advisory("the plan goes on without them: %s", etcd.Shorten(err)))
+		u.Warn(warning.Shortfall("the plan goes on without them: %s", etcd.Shorten(err)))
 		return plan, ctx.Err()
 	}
 	u.omitted = accident.Add(wider, slices.DeleteFunc(u.omitted, func(o accident.Omission) bool { return more.Target.Is(o.Object.Object) }))

@@ -36,6 +36,9 @@ func (o *undeleteOptions) print(done undeletion) error {
 	if done.UnreadFiles = o.unreadFiles; !o.dryRun {
 		done = done.judged()
 	}
+	if done.Result == resultOK && len(o.Shortfalls()) > 0 {
+		done.Result = resultIncomplete
+	}
 	return o.Print(render.Object{Kind: "Undeletion", Name: done.Plan.Target.Name, Value: done}, func(s *render.Screen) {
 		switch {
 		case done.Outcome != nil:
