@@ -231,11 +231,12 @@ func TestRevertLeavesOutWhatCannotChange(t *testing.T) {
 	revert := fmt.Sprint("revert cm/settings -n default --at ", s.remove(settings)-1)
 	s.put(settings, `"uid": "other"`, `/"data": {"address": "new", "color": "red"}`)
 	s.serve(server{uid: ownUID, fixed: `"address":"new"`})
-	if all := s.says(0, revert+" --dry-run", "+  color: green", "it can't be changed back: .data.address"); strings.Contains(all, "address: old") {
+	if all := s.says(1, revert+" --dry-run", "+  color: green", "it can't be changed back: .data.address"); strings.Contains(all, "address: old") {
 		t.Error(all)
 	}
 	s.want(true, settings)
-	s.says(0, revert+" --yes", "except for its UID and .data.address", "--dry-run", " && kubectl delete configmaps/settings -n default && kubectl etcd undelete configmaps/settings")
+	s.says(1, revert+" --yes", "except for its UID and .data.address",
+		"--dry-run", " && kubectl delete configmaps/settings -n default && kubectl etcd undelete configmaps/settings")
 	s.says(1, revert+" --yes", "differs only in what can't be changed back: .data.address", "field is immutable")
 }
 

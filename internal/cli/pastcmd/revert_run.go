@@ -174,7 +174,7 @@ func (r reversion) run(ctx context.Context, now *unstructured.Unstructured) (err
 		r.Warn(warning.Advisory("%s is being deleted, and revert changes only its content", r.name()))
 	}
 	if fixed != "" {
-		r.NoticeWrapped("note: left out, because it can't be changed back: %s", fixed)
+		r.Warn(warning.Shortfall("left out, because it can't be changed back: %s", fixed))
 	}
 	if !r.change || r.dryRun {
 		return nil
