@@ -299,7 +299,8 @@ func TestToolDefaultEndpointIsThatForUnknownMembers(t *testing.T) {
 	const tls = "/var/lib/rancher/rke2/server/tls/etcd/"
 	plugin := manifest(t, kubeconfig(t, "rke2", "kubernetes"), "--archive", location, "--recipient", recipient)
 	chart := render(t, `{etcd: {ca: `+tls+`server-ca.crt, cert: `+tls+`client.crt, key: `+tls+`client.key}, affinity: {nodeAffinity: {
-  requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: node-role.kubernetes.io/etcd, operator: Exists}]}]}}}}`, undecided)
+  requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: node-role.kubernetes.io/etcd, operator: Exists}]}]}}}}`,
+		undecided)
 	compare[appsv1.DaemonSet](t, "DaemonSet", plugin, chart)
 }
 

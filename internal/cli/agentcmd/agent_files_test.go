@@ -32,7 +32,10 @@ func TestNodeFilesAreChosen(t *testing.T) {
 		{cluster: kubeadm, installed: older, flags: off, args: off},
 		{cluster: kubeadm, installed: off, flags: "--node-files", args: on},
 		{cluster: kubeadm, installed: older, flags: "--node-files-recipient age1new", args: on + " --node-files-recipient age1new"},
-		{cluster: kubeadm, installed: on + " --node-files-recipient age1old", flags: "--node-files-recipient age1new", args: on + " --node-files-recipient age1old --node-files-recipient age1new"},
+		{
+			cluster: kubeadm, installed: on + " --node-files-recipient age1old", flags: "--node-files-recipient age1new",
+			args: on + " --node-files-recipient age1old --node-files-recipient age1new",
+		},
 		{cluster: kubeadm, installed: on + " --node-files-recipient age1old", flags: off, args: off + " --node-files-recipient age1old"},
 		{cluster: kubeadm, installed: off + " --node-files-recipient age1old", flags: on, args: on + " --node-files-recipient age1old"},
 		{cluster: kubeadm, plain: true, says: "note: "},
