@@ -102,7 +102,8 @@ func (in *Installer) Find(ctx context.Context, namespace, name string) (i Instal
 	if i.Secret, err = get(ctx, in.Client.CoreV1().Secrets(namespace), secretName(name)); err != nil {
 		return i, err
 	}
-	if i.SignKey, err = get(ctx, in.Client.CoreV1().Secrets(namespace), SignSecret(name)); err != nil {
+	i.SignKey, err = get(ctx, in.Client.CoreV1().Secrets(namespace), SignSecret(name))
+	if err != nil {
 		return i, err
 	}
 	if i.SignKey != nil && i.SignKey.Labels[managedLabel] != managedBy {

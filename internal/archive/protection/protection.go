@@ -63,7 +63,8 @@ type Known struct {
 func Require(keys store.Keys, bases []store.Base, known Known) (_ store.Keys, err error) {
 	keys.OnlyEncrypted = known.Encrypted || Encrypted(bases)
 	if len(keys.Trusted) == 0 {
-		if keys.Trusted, keys.Trust, err = writersOf(bases, known); err != nil {
+		keys.Trusted, keys.Trust, err = writersOf(bases, known)
+		if err != nil {
 			return keys, err
 		}
 	}

@@ -95,7 +95,8 @@ func (f *agentFiles) choose(cluster discover.Cluster, installed *corev1.PodSpec,
 		f.recipients = slices.Concat(agent.Flags(*installed, "--node-files-recipient"), f.recipients)
 	}
 	all := keysOf(f.recipients)
-	if f.recipients = withoutKeys(all, f.dropped); len(f.recipients) == 0 && len(all) > 0 {
+	f.recipients = withoutKeys(all, f.dropped)
+	if len(f.recipients) == 0 && len(all) > 0 {
 		return cli.Usagef("--drop-recipient would leave the node files without a key of their own").Hint(
 			"name their new key too: %s", rerun.Set("--node-files-recipient", rerun.Key))
 	}

@@ -37,7 +37,8 @@ func (o *agentOptions) keepRecipients(installed corev1.PodSpec) error {
 		return nil
 	}
 	all := keysOf(slices.Concat(had, o.Recipients))
-	if o.Recipients = withoutKeys(all, dropped); len(o.Recipients) == 0 && len(all) > 0 {
+	o.Recipients = withoutKeys(all, dropped)
+	if len(o.Recipients) == 0 && len(all) > 0 {
 		return cli.Usagef("--drop-recipient would leave no key that opens the backup").Hint("name the new key too: %s", rerun.Set("--recipient", rerun.Key))
 	}
 	return nil

@@ -119,13 +119,16 @@ func (o *installOptions) protect(ctx context.Context, site *agentSite, id store.
 	}
 	keys := store.Keys{Identities: o.key.identities}
 	if r.Store.Bucket != nil {
-		if r.Archive, err = store.NewArchive(r.Store.Bucket, id, keys); err != nil {
+		r.Archive, err = store.NewArchive(r.Store.Bucket, id, keys)
+		if err != nil {
 			return err
 		}
-		if f.bases, err = r.Archive.AllBases(ctx); err != nil {
+		f.bases, err = r.Archive.AllBases(ctx)
+		if err != nil {
 			return fmt.Errorf("check how the archive is protected (--skip-store-check leaves that to the agents): %w", err)
 		}
-		if o.key.locked, err = o.key.missesEarlier(ctx, r.Archive); err != nil {
+		o.key.locked, err = o.key.missesEarlier(ctx, r.Archive)
+		if err != nil {
 			return err
 		}
 	}
@@ -133,7 +136,8 @@ func (o *installOptions) protect(ctx context.Context, site *agentSite, id store.
 	if o.NoEncryption && protection.Encrypted(f.bases) {
 		return otherArchive("--no-encryption", "encrypted")
 	}
-	if o.signing, err = o.chooseSigning(f); err != nil {
+	o.signing, err = o.chooseSigning(f)
+	if err != nil {
 		return err
 	}
 	return o.signing.addTo(r, id, keys)

@@ -105,7 +105,8 @@ func (o *installOptions) completePlace(ctx context.Context, secrets coreclient.S
 func (o *installOptions) checkCredentials(env map[string]string) error {
 	profile, _ := handover.Profile(o.place)
 	from := handover.SourceOf(env, profile, o.Getenv)
-	if o.way.login = from.Text; !from.Found || o.copyCredentials {
+	o.way.login = from.Text
+	if !from.Found || o.copyCredentials {
 		return nil
 	}
 	return cli.Usagef("the only login for the store is %s, which would get into the cluster and its backups", from.Text).Hints(

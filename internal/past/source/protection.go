@@ -45,7 +45,8 @@ func (s Spec) protect(ctx context.Context, bucket *store.Bucket, id store.Archiv
 			opened.signer = signer
 		}
 	}
-	if keys, err = protection.Require(keys, bases, known); err != nil {
+	keys, err = protection.Require(keys, bases, known)
+	if err != nil {
 		return nil, fmt.Errorf("%w\n%w", ErrSigned, err)
 	}
 	if s.Archive.Use == Pruning {
