@@ -54,7 +54,7 @@ func dropping(was, now []string) (flags []string) {
 	}
 	for i, flag := range was {
 		switch {
-		case flag == "--recipient" && !slices.Contains(now, was[i+1]):
+		case (flag == "--recipient" || flag == "--node-files-recipient") && !slices.Contains(now, was[i+1]):
 			flags = append(flags, "--drop-recipient", was[i+1])
 		case slices.Contains(now, flag):
 		case flag == "--keep-all":

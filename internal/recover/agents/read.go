@@ -138,7 +138,7 @@ func parse(name string, kv past.KeyValue) (a Agent, ok bool) {
 // keptTogether are the flags of an agent that agent install has too. A group is given as a whole.
 var keptTogether = [][]string{
 	{"--archive-name"}, {"--archive-etcd"}, {"--every"}, {"--flush"}, {"--prove-every"}, {"--spool-max"}, {"--rate"}, {"--metrics"}, {"--agent-port"},
-	{"--recipient", "--no-encryption"},
+	{"--recipient", "--no-encryption"}, {"--node-files-recipient"},
 	{"--keep-within", "--keep-last", "--keep-hourly", "--keep-daily", "--keep-weekly", "--keep-monthly", "--max-size", "--keep-all"},
 }
 
@@ -161,6 +161,10 @@ func settingsOf(a Agent, pod corev1.PodSpec, o agent.Options) map[string][]strin
 		if value != "" && applies {
 			settings[flag] = []string{flag, value}
 		}
+	}
+	if agent.Flag(pod, "--node-files") == "false" { // new agents would store the CA keys
+		delete(settings, "--node-files-recipient") // install refuses both
+		settings["--store-node-files"] = []string{"--store-node-files=false"}
 	}
 	set("--env-from", o.EnvFrom, o.EnvFrom != a.ownSecret())
 	set("--sign-key-from", o.SignKey, o.SignKey != a.ownSignKey())
