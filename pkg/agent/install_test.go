@@ -371,3 +371,10 @@ func TestInCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestUsersSecretIsNotTakenForTheSigningKey(t *testing.T) {
+	s := newSite(t, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: space, Name: agent.SignSecret("agent")}})
+	if installed, err := s.Find(t.Context(), space, "agent"); err != nil || installed.SignKey != nil || !installed.UsersSignKey {
+		t.Errorf("got %+v: %v", installed, err)
+	}
+}

@@ -64,6 +64,8 @@ type Installed struct {
 	Defrag  *batchv1.CronJob
 	Secret  *corev1.Secret
 	SignKey *corev1.Secret
+	// UsersSignKey means that a Secret of the user has the name of SignKey.
+	UsersSignKey bool
 }
 
 // Template returns the pod of the agent, or nil if none is installed.
@@ -107,7 +109,7 @@ func (in *Installer) Find(ctx context.Context, namespace, name string) (i Instal
 		return i, err
 	}
 	if i.SignKey != nil && i.SignKey.Labels[managedLabel] != managedBy {
-		i.SignKey = nil
+		i.SignKey, i.UsersSignKey = nil, true
 	}
 	if i.Deployment != nil && i.Deployment.Labels[nameLabel] != appName {
 		i.Deployment = nil

@@ -70,7 +70,7 @@ func (o *installOptions) chooseSigning(f signingFacts) (s signing, err error) {
 	case !asked && f.unsigned() && !f.signed():
 		return s, nil
 	default:
-		s.secret, s.create = own, f.installed.SignKey == nil
+		s.secret, s.create = own, f.installed.SignKey == nil && !f.installed.UsersSignKey
 	}
 	if s.create {
 		s.key, err = o.newSigner(f, asked)
@@ -85,8 +85,27 @@ func (o *installOptions) chooseSigning(f signingFacts) (s signing, err error) {
 	return s, nil
 }
 
-// newSigner returns the key for a new Secret: the one that a key file gives, and of several the one that has signed before.
+// writers returns the public keys that are known to have signed the archive.
+func (f signingFacts) writers() []string {
+	writers := slices.Clone(f.noted)
+	if f.stays {
+		writers = append(writers, f.installed.Options().Writer)
+	}
+	for _, key := range protection.Signers(f.bases) {
+		writers = append(writers, store.WriterText(key))
+	}
+	return writers
+}
+
+// newSigner returns the key for a new Secret: the one that has signed before, if a key file gives it. Another one takes
+// --sign, or a new private key.
 func (o *installOptions) newSigner(f signingFacts, asked bool) (ed25519.PrivateKey, error) {
+	writers := f.writers()
+	for _, key := range keyfile.Signers(o.key.identities, f.id) {
+		if slices.Contains(writers, store.WriterText(keyfile.Public(key))) {
+			return key, nil
+		}
+	}
 	identities := o.key.identities
 	if o.key.fresh == nil { // a file that opens no new backup may be lost
 		identities = nil
@@ -94,15 +113,14 @@ func (o *installOptions) newSigner(f signingFacts, asked bool) (ed25519.PrivateK
 			identities = append(identities, file.identities...)
 		}
 	}
-	if signers := keyfile.Signers(identities, f.id); len(signers) > 0 {
-		earlier := protection.Signers(f.bases)
-		return signers[max(slices.IndexFunc(signers, func(k ed25519.PrivateKey) bool { return protection.Has(earlier, keyfile.Public(k)) }), 0)], nil
-	}
-	if f.signed() && !asked {
+	if f.signed() && !asked && o.key.fresh == nil {
 		return nil, cli.Usagef("this archive is signed, and its readers would not know a new signing key").Hints(
 			command.Textf("sign as before, with the key file of the first install: %s", rerun.Set("--identity", rerun.File)),
 			command.Textf("or with the key in your own Secret: %s", rerun.Set("--sign-key-from", rerun.Secret)),
 			command.Textf("or create a new key, which readers then need as --trusted-writer: %s", rerun.Add("--sign")))
+	}
+	if signers := keyfile.Signers(identities, f.id); len(signers) > 0 {
+		return signers[0], nil
 	}
 	_, key, err := ed25519.GenerateKey(nil)
 	return key, err

@@ -24,6 +24,8 @@ func TestInstallChoosesTheSigningKey(t *testing.T) {
 	withKey, withoutKey := "--identity key ", "--recipient "+identity.Recipient().String()+" "
 	unsigned := signingFacts{stays: true, installed: agent.Installed{DaemonSet: agent.DaemonSet(agent.Options{})}}
 	signedBefore := signingFacts{bases: []store.Base{{Signer: keyfile.Public(derived)}}}
+	byAnother := signingFacts{bases: []store.Base{{Signer: keyfile.Public(stored)}}}
+	noted := signingFacts{noted: []string{store.WriterText(keyfile.Public(derived))}}
 	recovered := unsigned
 	recovered.bases = signedBefore.bases
 	for name, test := range map[string]struct {
@@ -46,6 +48,10 @@ func TestInstallChoosesTheSigningKey(t *testing.T) {
 		"recovered to before the key":    {flags: withKey, facts: recovered, secret: own, key: derived},
 		"signed, and the key is missing": {flags: withoutKey, facts: signedBefore, refusal: "would not know a new signing key"},
 		"signed, and a new key is meant": {flags: withoutKey + "--sign", facts: signedBefore, secret: own, orphans: true},
+		"the user's Secret has our name": {flags: withKey, facts: signingFacts{installed: agent.Installed{UsersSignKey: true}}, secret: own, key: stored},
+		"signed with another key":        {flags: withKey, facts: byAnother, refusal: "would not know a new signing key"},
+		"the change of keys is meant":    {flags: withKey + "--sign", facts: byAnother, secret: own, key: derived, orphans: true},
+		"a folder that was signed":       {flags: withKey, facts: noted, secret: own, key: derived},
 		"signed, and not wanted":         {flags: withKey + "--sign=false", facts: signedBefore, refusal: "needs a new archive"},
 	} {
 		o, err := settled(t, "--archive /a "+test.flags, nil)
