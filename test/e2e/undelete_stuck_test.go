@@ -76,12 +76,12 @@ func undeleteReplaced(s *scene) {
 	s.follow(s.refused("pvc/data", "the old data is on the volume "+s.ns), "kubectl patch ")
 	s.until("pvc/data", ".spec.volumeName", s.ns)
 
-	said := s.follow(s.refused("node/"+s.ns, ".metadata.labels[team]", ".spec.taints"), "kubectl etcd revert ")
+	said := s.followTo(1, s.refused("node/"+s.ns, ".metadata.labels[team]", ".spec.taints"), "kubectl etcd revert ")
 	s.says(said, "except for its UID", "and .spec.providerID")
 	s.says(s.get("node/"+s.ns, ".metadata.labels.team")+" "+s.get("node/"+s.ns, ".spec.taints[*].key"), "db ", "gpu")
 	s.remove("node/" + s.ns)
 
-	said = s.follow(s.refused("service/dns", ".spec.clusterIP", ".spec.ports"), "kubectl etcd revert ")
+	said = s.followTo(1, s.refused("service/dns", ".spec.clusterIP", ".spec.ports"), "kubectl etcd revert ")
 	s.until("service/dns", ".spec.ports[0].port", "53")
 	s.follow(said, "kubectl etcd undelete ") // the dry run
 	s.follow(said, "kubectl delete ")
@@ -102,6 +102,12 @@ func (s *scene) refused(object string, parts ...string) string {
 // follow runs the printed command that begins with some words, and returns what that has printed.
 func (s *scene) follow(said, words string) string {
 	s.Helper()
+	return s.followTo(0, said, words)
+}
+
+// followTo is follow for a command that ends with an exit code.
+func (s *scene) followTo(code int, said, words string) string {
+	s.Helper()
 	_, rest, found := strings.Cut(said, words)
 	args, err := sh.Fields(words+rest[:max(0, strings.IndexAny(rest, "&\n"))], nil)
 	if !found || err != nil {
@@ -111,6 +117,6 @@ func (s *scene) follow(said, words string) string {
 		return kubectl(s.T, args[1:]...)
 	}
 	got := run(s.T, append(args[2:], "--yes")...)
-	got.wantExit(s.T, 0)
+	got.wantExit(s.T, code)
 	return got.stdout + got.stderr
 }
