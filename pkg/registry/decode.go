@@ -55,7 +55,8 @@ func decodeProtobuf(value []byte) (*unstructured.Unstructured, error) {
 		return nil, whyUndecodable(value, err)
 	}
 	object := &unstructured.Unstructured{}
-	if object.Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(typed); err != nil {
+	object.Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(typed)
+	if err != nil {
 		return nil, damaged(err)
 	}
 	object.SetGroupVersionKind(*kind)

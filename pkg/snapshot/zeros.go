@@ -25,7 +25,8 @@ type lostBlocks struct {
 
 func (l *lostBlocks) see(r Record, e entry) {
 	if hasLostBlock(e.value, e.offset, r.Value) {
-		if l.values++; l.values == 1 {
+		l.values++
+		if l.values == 1 {
 			l.first = string(r.Key)
 		}
 	}

@@ -130,11 +130,13 @@ func isUntypedField(name, of string) bool {
 
 func classifyCall(call *ast.CallExpr, wrappers map[string]form) (text string, how form) {
 	name := types.ExprString(call.Fun)
-	if how = constructors[name]; how == 0 {
+	how = constructors[name]
+	if how == 0 {
 		how = wrappers[name[strings.LastIndex(name, ".")+1:]]
 	}
 	if how != 0 && !passesFormat(call) {
-		if text = constant(call.Args[0]); hasWords.MatchString(text) {
+		text = constant(call.Args[0])
+		if hasWords.MatchString(text) {
 			return text, how
 		}
 		return arguments(call), how

@@ -52,7 +52,8 @@ func (f *Folder) Claim(ctx context.Context, warn func(warning.Warning), take fun
 		}
 		contents := &store.Contents{}
 		if at := slices.IndexFunc(timelines, func(t store.Timeline) bool { return string(t.ID) == id }); at >= 0 {
-			if contents, err = f.archive.Contents(ctx, timelines[at]); err != nil {
+			contents, err = f.archive.Contents(ctx, timelines[at])
+			if err != nil {
 				return err
 			}
 		}
@@ -92,7 +93,8 @@ func (f *Folder) open(warn func(warning.Warning)) (files []*File) {
 			file.Remove()
 			continue
 		}
-		switch file.Envelope, err = file.readEnvelope(); {
+		file.Envelope, err = file.readEnvelope()
+		switch {
 		case errors.Is(err, segment.ErrVersion):
 			_ = file.file.Close() // it is for the newer build that wrote it
 		case err != nil:

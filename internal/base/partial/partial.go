@@ -53,7 +53,8 @@ func hold(path string, access int) (release func(), inUse bool, err error) {
 		return func() {}, false, err
 	}
 	release = func() { _ = file.Close() } // nothing was written
-	if inUse, err = Lock(file); err != nil {
+	inUse, err = Lock(file)
+	if err != nil {
 		release() // Windows can't rename what is open
 	}
 	return release, inUse, err

@@ -105,7 +105,8 @@ func (o *Options) CompleteSchedule() (err error) {
 }
 
 func (o *Options) completeRate() (err error) {
-	if o.RateBytes, err = input.ParseSpeed(o.Rate); err != nil {
+	o.RateBytes, err = input.ParseSpeed(o.Rate)
+	if err != nil {
 		return cli.RunThis(cli.Usagef("--rate: %w", err), rerun.Set("--rate", rerun.Size))
 	}
 	return nil

@@ -64,10 +64,12 @@ func (u *undeleter) addOlder(ctx context.Context, stretch *source.Stretch, list 
 	log, filter := u.deletions, u.filter
 	filter.Since, filter.Until = 0, 0
 	return stretch.EachOlder(ctx, u.first, func(older source.Older) (err error) {
-		if log, err = log.CompareOlder(ctx, older.Source, u.client, older.Revision); err != nil {
+		log, err = log.CompareOlder(ctx, older.Source, u.client, older.Revision)
+		if err != nil {
 			return err
 		}
-		if list.Compared = append(list.Compared, older.Kept); older.Replaced {
+		list.Compared = append(list.Compared, older.Kept)
+		if older.Replaced {
 			return nil
 		}
 		found := log.Accidents(filter)

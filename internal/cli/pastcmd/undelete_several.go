@@ -43,7 +43,8 @@ func (u *undeleter) runSeveral(ctx context.Context) (err error) {
 	}
 	u.closeThen = stretch.Close
 	if u.lists {
-		if plan, err = u.list(ctx, stretch); plan == nil {
+		plan, err = u.list(ctx, stretch)
+		if plan == nil {
 			return err
 		}
 	} else if all := u.deletions.Accidents(u.filter); len(all.Accidents) > 1 && u.filter.Names == nil {

@@ -33,7 +33,8 @@ func nameFirst(objects []undelete.Object, some int) string {
 }
 
 func (o *undeleteOptions) print(done undeletion) error {
-	if done.UnreadFiles = o.unreadFiles; !o.dryRun {
+	done.UnreadFiles = o.unreadFiles
+	if !o.dryRun {
 		done = done.judged()
 	}
 	if done.Result == resultOK && len(o.Shortfalls()) > 0 {

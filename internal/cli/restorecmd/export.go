@@ -172,7 +172,8 @@ func (o *exportOptions) run(ctx context.Context, moment source.Moment) (err erro
 }
 
 func (o *exportOptions) view(s *render.Screen, plan *source.Plan, m source.Written) {
-	s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": " + o.kind() + " of revision " + fmt.Sprint(m.Moment.Revision) + " in " + o.file, Tone: render.Strong})
+	s.Say(2, s.State("ok", render.Good),
+		render.Cell{Text: ": " + o.kind() + " of revision " + fmt.Sprint(m.Moment.Revision) + " in " + o.file, Tone: render.Strong})
 	viewMoment(s, plan, o.now())
 	viewMade(s, m.Made)
 	if m.RaisedTo != 0 {

@@ -75,7 +75,8 @@ func (d dataDir) snapshot(ctx context.Context, m Moment, dir string, r *Restorab
 	if err := os.Rename(copied, moved); err != nil {
 		return err
 	}
-	if r.scratch, err = tmpfile.Unlink(moved); err != nil {
+	r.scratch, err = tmpfile.Unlink(moved)
+	if err != nil {
 		return err
 	}
 	if r.File, err = snapshot.OpenFile(ctx, r.scratch, ""); err != nil {

@@ -61,7 +61,8 @@ func (s Spec) Further(ctx context.Context) (_ Spec, found bool, err error) {
 	if err != nil {
 		return s, false, err
 	}
-	if s.Archive = a; s.OnFallback != nil {
+	s.Archive = a
+	if s.OnFallback != nil {
 		s.OnFallback(a)
 	}
 	return s, true, nil

@@ -141,7 +141,8 @@ func (s *Stretch) EachOlder(ctx context.Context, from Moment, read func(Older) e
 		}
 		if i > 0 {
 			replaced = restored(t.line[i-1], t.line[i])
-			if c, err = t.genuine(ctx, t.line[i-1]); err != nil {
+			c, err = t.genuine(ctx, t.line[i-1])
+			if err != nil {
 				return err
 			}
 		}

@@ -32,7 +32,8 @@ func GiveBack(ctx context.Context, client dynamic.ResourceInterface, us string, 
 		if !apierrors.IsConflict(err) || try == tries {
 			return err
 		}
-		if now, err = client.Get(ctx, now.GetName(), metav1.GetOptions{}); err != nil {
+		now, err = client.Get(ctx, now.GetName(), metav1.GetOptions{})
+		if err != nil {
 			return err
 		}
 	}
