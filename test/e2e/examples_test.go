@@ -41,6 +41,7 @@ type exampleRun struct {
 	goesOn  bool          // runs until it is interrupted
 	fresh   bool          // continues the archive, which has to be newer than etcd's last compaction
 	age     time.Duration // minimum age of the cluster; the test waits for it
+	since   time.Duration // starts that long ago, before the archive: the exit code is 1 if the cluster was baked earlier
 }
 
 const certificatesInEnv = "ETCDCTL_CACERT=ca.crt ETCDCTL_CERT=client.crt ETCDCTL_KEY=client.key"
@@ -167,6 +168,8 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd history deployment/web -n shop --archive archive --identity archive-key.txt --since 1d": {
 		exit: 1, says: "no change of deployment shop/web between"}, // the archive is younger than a day
 	"kubectl etcd tail --archive archive --identity archive-key.txt --since 30h --until 20h --resource events": {exit: 1},
+	"kubectl etcd tail --archive archive --identity archive-key.txt --since 2h --deletes --resource deployments -n shop": {
+		since: 2 * time.Hour},
 	"kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A": {
 		says: "kube-apiserver-node0"},
 	// There is no terminal to confirm at, and there was no recovery.
@@ -199,7 +202,7 @@ var exampleRuns = map[string]exampleRun{
 	// Only with a kubeconfig, so top reads through etcdctl.
 	"kubectl etcd top":                         {says: "free pages"},
 	"kubectl etcd top snapshot.db --by object": {says: "OF FILE"},
-	"kubectl etcd top --archive archive --identity archive-key.txt --since 12h": {says: "GROWTH"},
+	"kubectl etcd top --archive archive --identity archive-key.txt --since 12h": {says: "GROWTH", since: 12 * time.Hour},
 	// Commands from the documentation.
 	"kubectl etcd tail --into archive --recipient age1…": {
 		env: certificatesInEnv, goesOn: true, fresh: true, says: "segment", then: "ls archive/*/main/*/*.kseg.age"},
@@ -209,7 +212,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd backup --follow --archive /backup/etcd --recipient age1… --keep-within 48h --keep-daily 14": {
 		env: certificatesInEnv, goesOn: true, then: "ls archive/*/main/*/*.kseg.age"},
 	"kubectl etcd backups --archive /backup/etcd":                                                      {fresh: true, says: "every moment from revision"},
-	"kubectl etcd tail --archive /backup/etcd --identity archive-key.txt --since 2h --deletes -n shop": {},
+	"kubectl etcd tail --archive /backup/etcd --identity archive-key.txt --since 2h --deletes -n shop": {since: 2 * time.Hour},
 	"kubectl etcd restore --archive /backup/etcd --identity archive-key.txt --to-revision 342 --out-dir restored --dry-run": {
 		says: "plan: restore revision", then: "test ! -e restored"},
 	"kubectl etcd member replace node2":                           {env: certificatesInEnv, exit: 1, says: "node2 answers"},
@@ -433,6 +436,9 @@ func (b *exampleBench) run(t *testing.T, line string, how exampleRun) {
 	if how.goesOn {
 		text, how.exit = "timeout --preserve-status -s INT 20 "+text, 130
 	}
+	if how.since > 0 && clusterAge(t) > how.since {
+		how.exit = 1
+	}
 	got := finish(t, b.shell(t, dir, how.env, text), []string{line})
 	got.wantExit(t, how.exit)
 	got.wantStdout(t, how.says)
@@ -441,6 +447,17 @@ func (b *exampleBench) run(t *testing.T, line string, how exampleRun) {
 			t.Errorf("%s\nthen %s: %v: %s", line, how.then, err, out)
 		}
 	}
+}
+
+// clusterAge returns how long ago kubeadm created the shared cluster, or the one that it is a copy of.
+func clusterAge(t *testing.T) time.Duration {
+	t.Helper()
+	stamp := kubectl(t, "get", "namespace", "kube-system", "-o", "jsonpath={.metadata.creationTimestamp}")
+	created, err := time.Parse(time.RFC3339, strings.TrimSpace(stamp))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return time.Since(created)
 }
 
 // shell is a command line in the node's own shell, with kubeadm's own kubeconfig.

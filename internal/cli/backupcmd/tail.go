@@ -127,7 +127,7 @@ func (o *tailOptions) complete(args []string) (err error) {
 		return cli.RunThis(cli.Usagef("--name %q is not a valid pattern", o.object), rerun.Set("--name", rerun.Pattern))
 	}
 	if o.prefix = input.KeyPrefix(o.prefix); o.prefix != "" {
-		o.prefixes = registry.Prefixes{o.prefix}
+		o.prefixes, o.spec.Prefix = registry.Prefixes{o.prefix}, o.prefix
 	}
 	if given {
 		return nil

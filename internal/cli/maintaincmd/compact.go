@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/views"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -46,7 +47,7 @@ type compactOptions struct {
 	cli.UpkeepFlags
 	guard    cli.Guard
 	until    string
-	revision int64 // of --until
+	moment   source.Moment // of --until
 	keep     time.Duration
 	physical bool
 	now      func() time.Time
@@ -98,8 +99,8 @@ func (o *compactOptions) complete(args []string) error {
 	if !until.Time().IsZero() {
 		o.keep, o.now = now.Sub(until.Time()), func() time.Time { return now } // the time to connect must not move the moment
 	}
-	switch o.revision = until.Revision(); {
-	case err != nil || o.revision > 0 || o.keep >= time.Minute:
+	switch o.moment = until; {
+	case err != nil || until.Revision() > 0 || o.keep >= time.Minute:
 		return err
 	case until.IsZero():
 		return cli.RunThis(cli.Usagef("--keep must be 1m or more"), keepMinutes)
@@ -144,7 +145,10 @@ func (o *compactOptions) plan(ctx context.Context, c *connect.Cluster) (compacti
 	if err != nil {
 		return done, err
 	}
-	revision := o.revision
+	if err := o.moment.CheckUnit(found.Head); err != nil && !o.Given("revision") { // that spelling says what the number is
+		return done, err
+	}
+	revision := o.moment.Revision()
 	if o.keep > 0 {
 		revision = found.Moment.Revision
 	}

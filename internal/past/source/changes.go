@@ -22,7 +22,7 @@ func Changes(ctx context.Context, s Spec, from, to Moment, each func(segment.Cha
 		return err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	if _, err := l.checkChanges(parts, from, to); err != nil {
+	if _, err := l.checkChanges(ctx, parts, from, to); err != nil {
 		return err
 	}
 	if err := l.checkEnd(time.Now()); err != nil && s.Etcd != nil && to.IsZero() { // it is read in place of etcd, which goes on

@@ -178,7 +178,7 @@ func (a archive) history(ctx context.Context, key string, from, to Moment, keep 
 		return found, err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	unread, err := l.checkChanges(parts, from, to)
+	unread, err := l.checkChanges(ctx, parts, from, to)
 	if err != nil {
 		return found, err
 	}

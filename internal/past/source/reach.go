@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/clock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -61,6 +63,9 @@ func checkUnits(head int64, moments ...Moment) error {
 	return nil
 }
 
+// CheckUnit returns a [*NoUnitError] for a number that may be an age. head is etcd's newest revision.
+func (m Moment) CheckUnit(head int64) error { return checkUnits(head, m) }
+
 // checkUnitIn is checkUnits for a source that has all its revisions in one database.
 func checkUnitIn(ctx context.Context, in past.Source, m Moment) error {
 	if !m.mayBeAge() {
@@ -109,10 +114,26 @@ func (l *lineage) isYoung(c *store.Contents) bool {
 	return c.Timeline.ID == l.line[0].Timeline.ID && len(c.Pruned) == 0
 }
 
+// ranAt reports whether the cluster already ran at a moment before the archive's first full backup, or if that backup can't
+// be read. The namespace kube-system has its age. An etcd without that counts as new.
+func (l *lineage) ranAt(ctx context.Context, m Moment) bool {
+	first := l.line[0]
+	if !m.hasTime() || len(first.Bases) == 0 {
+		return m.revision > 1
+	}
+	l.spec.notice("reading the first full backup, for the cluster's age")
+	kv, err := l.keyAt(ctx, first, int64(first.Bases[0].Info.Last), cmp.Or(l.spec.Prefix, "/registry/")+"namespaces/kube-system")
+	if err != nil || kv == nil {
+		return err != nil
+	}
+	namespace, err := registry.Metadata(kv.Value)
+	return err != nil || !namespace.CreationTimestamp.IsZero() && namespace.CreationTimestamp.Time.Before(m.at)
+}
+
 // checkChanges is for a command that shows the bare changes of a period. It refuses a period of which the archive has
-// nothing, and reports a shortfall if it has lost a part. An archive that has merely begun later gets a note, and is returned
-// as unread: "no change" can't be said of that period.
-func (l *lineage) checkChanges(parts []part, from, to Moment) (unread *BeginsError, err error) {
+// nothing, and reports a shortfall if it lacks a part. If the cluster too has begun later, there is a note, and the start is
+// returned as unread: "no change" can't be said of that period.
+func (l *lineage) checkChanges(ctx context.Context, parts []part, from, to Moment) (unread *BeginsError, err error) {
 	if err := l.checkEnd(to.at); err != nil {
 		l.spec.warn(warning.Shortfall("%v", err))
 	}
@@ -136,7 +157,7 @@ func (l *lineage) checkChanges(parts []part, from, to Moment) (unread *BeginsErr
 		return nil, nil
 	case to.revision > 0 && to.revision < begins.First, to.hasTime() && begins.Time.Sub(to.at) > stillWrites:
 		return nil, begins
-	case young || from == AtRevision(1):
+	case from == AtRevision(1), young && !l.ranAt(ctx, from):
 		l.spec.notice("note: %v, so earlier ones are not shown", begins)
 		return begins, nil
 	}
