@@ -119,7 +119,7 @@ func (b *base) info(report *Report, c *snapshot.Base) store.Info {
 		Size: report.Size, SHA256: report.SHA256,
 		Started: report.Started, Finished: report.Started.Add(report.Duration),
 		Member: report.Member, ServerVersion: report.ServerVersion,
-		Identity: b.identity.document(), WithoutQuorum: report.WithoutQuorum,
+		Identity: b.identity.document(), WithoutQuorum: report.WithoutQuorum, Doubtful: report.Doubtful,
 	}
 }
 

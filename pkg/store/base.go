@@ -56,6 +56,8 @@ type Info struct {
 	Identity      Identity  `json:"identity"`
 	LastDigest    string    `json:"lastChange"` // LastChange in hex
 	WithoutQuorum bool      `json:"withoutQuorum,omitempty"`
+	// Doubtful means that the base may lack data, or have wrong data. It takes no other's place, in pruning or in a Chain.
+	Doubtful bool `json:"doubtful,omitempty"`
 }
 
 // zstdWindow limits the memory for reading a base.

@@ -187,9 +187,20 @@ func (c *Contents) Latest() (segment.Revision, time.Time) {
 // Chain returns what a restore to a revision reads. It prefers the nearest older base with the
 // changes after it to a newer base that has to be rewound, which may lack leases that were revoked
 // in between. Errors are ErrNoBase and ErrGap, which name the nearest revisions that can be
-// restored.
+// restored. It begins at a doubtful base only if no other leads to the revision.
 func (c *Contents) Chain(revision segment.Revision) (Chain, error) {
-	for _, b := range slices.Backward(c.Bases) {
+	chain, err := c.chainFrom(c.Bases, revision)
+	if err == nil && chain.Base.Info.Doubtful {
+		sound := slices.DeleteFunc(slices.Clone(c.Bases), func(b Base) bool { return b.Info.Doubtful })
+		if other, err := c.chainFrom(sound, revision); err == nil {
+			return other, nil
+		}
+	}
+	return chain, err
+}
+
+func (c *Contents) chainFrom(bases []Base, revision segment.Revision) (Chain, error) {
+	for _, b := range slices.Backward(bases) {
 		if b.Info.Last > revision {
 			continue
 		}
@@ -208,7 +219,7 @@ func (c *Contents) Chain(revision segment.Revision) (Chain, error) {
 		}
 		break // an older base would stop at the same gap
 	}
-	for _, b := range c.Bases {
+	for _, b := range bases {
 		if b.Info.Last >= revision && max(b.Info.Floor, 1) <= revision {
 			return Chain{Base: b}, nil
 		}

@@ -156,6 +156,7 @@ type retention struct {
 	lines  []*line       // in the order of Timelines
 	bases  []Base        // newest first: by timeline, then by revision
 	owners []*line       // of the bases
+	newer  []int         // for each base, how many before it count, because they are not doubtful
 	readings
 	elapsed []time.Duration // since the times in latest, at least
 	ages    []time.Duration // minimum ages of the bases
@@ -170,10 +171,14 @@ func newRetention(lines []*line, keep Keep, now time.Time) *retention {
 	for _, l := range lines {
 		counted, newest = append(counted, l.counted), later(newest, l.counted.newest(now))
 	}
+	sound := 0
 	for _, l := range newestFirst(lines, now) {
 		l.first = len(r.bases)
 		for _, b := range slices.Backward(l.counted.Bases) {
-			r.bases, r.owners = append(r.bases, b), append(r.owners, l)
+			r.bases, r.owners, r.newer = append(r.bases, b), append(r.owners, l), append(r.newer, sound)
+			if !b.Info.Doubtful {
+				sound++
+			}
 		}
 		l.limit = len(r.bases)
 	}
@@ -191,7 +196,7 @@ func newRetention(lines []*line, keep Keep, now time.Time) *retention {
 		end := later(l.contents.end(now), r.latest[l.first])
 		l.ended = max(r.ageAt(end, l.first+1), r.elapsed[l.first]-end.Sub(r.latest[l.first]))
 		unordered := l.contents.Timeline.Damage != nil && slices.Contains(ends, l.counted) // it may be the newest
-		l.active = l.first == 0 || l.ended < spared || l.counted == current || unordered || l.copied
+		l.active = r.newer[l.first] == 0 || l.ended < spared || l.counted == current || unordered || l.copied
 	}
 	return r
 }
@@ -235,21 +240,25 @@ func (r *retention) choose() {
 // recent reports whether a base may be so young that it always stays.
 func (r *retention) recent(i int) bool { return r.ages[i] < r.spared }
 
+// leads reports whether no newer base of its timeline takes the place of a base.
+func (r *retention) leads(i int) bool { return r.newer[i] == r.newer[r.owners[i].first] }
+
 // continuous reports whether a base is kept with all changes after it.
 func (r *retention) continuous(i int) bool {
 	switch l := r.owners[i]; {
 	case r.Keep == (Keep{MaxSize: r.MaxSize}): // with MaxSize alone, keep everything until shrink
 		return true
-	case i < r.Last:
+	case r.newer[i] < r.Last:
 		return true
-	case i == l.first:
+	case r.leads(i):
 		return l.active || l.ended < r.Within
 	}
-	return r.ages[i-1] < r.Within // its changes end at the next base
+	next := sort.SearchInts(r.newer, r.newer[i]) - 1
+	return r.ages[next] < r.Within // its changes end at the next base that counts
 }
 
 // periods returns the indexes of the bases that are the newest of their hour, day, week or month by any
-// reading of their times. So if a wrong time excludes a base, another reading keeps it.
+// reading of their times. So if a wrong time excludes a base, another reading keeps it. A doubtful base is kept in addition.
 func (r *retention) periods() map[int]bool {
 	kept := map[int]bool{}
 	for _, rule := range []struct {
@@ -262,11 +271,14 @@ func (r *retention) periods() map[int]bool {
 		{r.Monthly, func(t time.Time) string { return t.UTC().Format("200601") }},
 	} {
 		for _, times := range [][]time.Time{r.own, r.latest, r.earliest} {
-			seen := map[string]bool{}
-			for i := range r.bases {
-				if period := rule.period(times[i]); !seen[period] && len(seen) < rule.count {
-					seen[period] = true
-					kept[i] = true
+			seen, doubted := map[string]bool{}, map[string]bool{}
+			for i, b := range r.bases {
+				switch period := rule.period(times[i]); {
+				case seen[period] || len(seen) >= rule.count:
+				case !b.Info.Doubtful:
+					seen[period], kept[i] = true, true
+				case !doubted[period]:
+					doubted[period], kept[i] = true, true
 				}
 			}
 		}
@@ -280,7 +292,7 @@ func (r *retention) settled(l *line) segment.Revision {
 		return math.MaxInt64
 	}
 	for i := l.first; i < l.limit; i++ {
-		if !r.recent(i) {
+		if !r.recent(i) && !r.bases[i].Info.Doubtful {
 			return r.bases[i].Info.Last
 		}
 	}
@@ -303,7 +315,7 @@ func (r *retention) window(l *line) segment.Revision {
 func (r *retention) shrink() {
 	var oldest []int
 	for i := len(r.bases) - 1; i > 0; i-- {
-		if l := r.owners[i]; r.kept[i] && !r.recent(i) && (i != l.first || !l.active) {
+		if l := r.owners[i]; r.kept[i] && !r.recent(i) && (!r.leads(i) || !l.active) {
 			oldest = append(oldest, i)
 		}
 	}
@@ -319,10 +331,10 @@ func (r *retention) shrink() {
 	}))
 }
 
-// size returns the size of the bases, segments and documents that are kept.
+// size returns the size of the bases, segments and documents that are kept, without the doubtful bases.
 func (r *retention) size() (size int64) {
 	for i, b := range r.bases {
-		if r.kept[i] {
+		if r.kept[i] && !b.Info.Doubtful {
 			size += b.Info.StoredSize + r.owners[i].contents.infoBytes[b.Mark]
 		}
 	}

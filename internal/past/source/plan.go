@@ -62,6 +62,10 @@ func PlanArchive(ctx context.Context, s Spec, m Moment) (*Plan, error) {
 		}
 		p.Newest, p.NewestTime = t.end().Latest()
 	}
+	if base := p.Chain.Base; base.Info.Doubtful {
+		p.spec.warn(warning.Advisory("the base of revision %d is doubtful, and no other leads here: %s may have lacked data, or had wrong data; "+
+			"an earlier moment may avoid it", base.Info.Last, base.Info.Member))
+	}
 	return p, nil
 }
 
