@@ -30,7 +30,7 @@ func (p *memberPlanner) add(member NewMember) {
 	p.collides(member)
 	p.spareForAdd()
 	p.unreachable(member)
-	p.warnOfURLs(member.PeerURLs)
+	p.checkURLs(member.PeerURLs)
 	if member.Voter {
 		p.after(1, 0, 0) // it counts toward the quorum even before it runs
 		if left := p.plan.After; left.CanLose < 0 {
@@ -128,21 +128,30 @@ func (p *memberPlanner) onOneMachine() bool {
 	})
 }
 
-// warnOfURLs warns about peer URLs that etcd accepts but that are probably a mistake.
-func (p *memberPlanner) warnOfURLs(peers []string) {
+// checkURLs refuses peer URLs that etcd accepts, but at which the member can't be reached, or gets all data unencrypted.
+func (p *memberPlanner) checkURLs(peers []string) {
+	another := rerun.Set("--peer-urls", rerun.PeerURL)
+	apart := slices.ContainsFunc(p.list, func(v etcd.MemberView) bool { return anyRemote(v.Member.PeerURLs) })
 	for _, text := range peers {
 		u, err := url.Parse(text)
 		if err != nil {
 			continue
 		}
-		if isLocal(text) && !p.onOneMachine() {
-			p.warn("the other members can't reach %s from their machines: answer no, and put the new machine's address into --peer-urls", text)
+		switch {
+		case apart && !anyRemote(peers):
+			p.refuse(command.Textf("use the new machine's address: %s", another), "the other members can't reach %s from their machines", text)
+		case isLocal(text) && !p.onOneMachine():
+			p.warn("members on other machines can't reach %s", text)
 		}
 		same := func(v etcd.MemberView) bool {
 			return slices.ContainsFunc(v.Member.PeerURLs, func(other string) bool { return strings.HasPrefix(other, u.Scheme+"://") })
 		}
-		if len(p.list) > 0 && !slices.ContainsFunc(p.list, same) {
-			p.warn("%s is %s, and the other members' peer URLs are not: answer no, and use the same scheme in --peer-urls", text, u.Scheme)
+		switch {
+		case len(p.list) == 0 || slices.ContainsFunc(p.list, same):
+		case u.Scheme == "http":
+			p.refuse(command.Textf("use https: %s", another), "%s is http, and the other members' peer URLs are not: it would get all data unencrypted", text)
+		default: // that is how a cluster moves to TLS
+			p.warn("%s is %s, and the other members' peer URLs are not: it joins only if they trust its certificate", text, u.Scheme)
 		}
 	}
 }

@@ -46,14 +46,14 @@ func TestWithoutAQuorumNoAdviceChangesMembers(t *testing.T) {
 }
 
 func TestLoopbackIsNoMistakeOnOneMachine(t *testing.T) {
-	for host, warns := range map[string]bool{"127.0.0.1": false, "10.0.0.1": true} {
+	for host, refused := range map[string]bool{"127.0.0.1": false, "10.0.0.1": true} {
 		overview := calm().Overview
 		for i, view := range overview.Members {
 			view.Member.PeerURLs = []string{fmt.Sprintf("http://%s:238%d", host, i)}
 		}
-		warnings := PlanAdd(overview, NewMember{Name: "d", PeerURLs: []string{"http://127.0.0.1:2383"}}).Warnings
-		if got := strings.Contains(fmt.Sprint(warnings), "can't reach"); got != warns {
-			t.Errorf("members at %s: %v", host, warnings)
+		plan := PlanAdd(overview, NewMember{Name: "d", PeerURLs: []string{"http://127.0.0.1:2383"}})
+		if got := strings.Contains(fmt.Sprint(plan.Warnings, plan.Refusals), "can't reach"); got != refused || plan.Empty() != refused {
+			t.Errorf("members at %s: %+v", host, plan)
 		}
 	}
 }
