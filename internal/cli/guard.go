@@ -60,12 +60,27 @@ func (g *Guard) findings(ctx context.Context, t *Target, c *connect.Cluster, ove
 		all = append(all, slices.DeleteFunc(judge.Evaluate(seen), func(f judge.Finding) bool { return !f.IsDifferentData() })...)
 	}
 	g.odd = seen.OddHashes()
+	if g.adds && len(g.odd) == 0 {
+		if found, ok := judge.UnconfirmedCopy(seen, g.going(overview)); ok {
+			return append(all, found)
+		}
+	}
 	for _, m := range seen.Members {
 		if reason := seen.Hashes[m.Source].Reason; reason != "" && needs == cluster.FreshHashes {
 			t.NoticeWrapped("note: the data of %s was not compared with the others' (%s)", m.Name, reason)
 		}
 	}
 	return all
+}
+
+// going returns the members that the change removes.
+func (g *Guard) going(overview etcd.Overview) (goes []etcd.MemberView) {
+	for _, name := range g.goes {
+		if view, err := maintain.FindMember(overview, name); err == nil { // the plan reports the others
+			goes = append(goes, view)
+		}
+	}
+	return goes
 }
 
 // AddFlag makes g guard an operation, and adds --overrule.
@@ -105,12 +120,7 @@ func (g *Guard) Refusals(ctx context.Context, t *Target, c *connect.Cluster, ove
 	for _, found := range all.Warning(g.op) {
 		t.Warn(warning.Advisory("%s", found.Text))
 	}
-	var goes []etcd.MemberView
-	for _, name := range g.goes {
-		if view, err := maintain.FindMember(overview, name); err == nil { // the plan reports the others
-			goes = append(goes, view)
-		}
-	}
+	goes := g.going(overview)
 	blocking := slices.DeleteFunc(all.Blocking(g.op), func(f judge.Finding) bool { return f.Allows(goes, g.adds) })
 	var ids []string
 	for _, found := range blocking {

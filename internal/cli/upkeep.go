@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -112,7 +113,7 @@ func Unread(ctx context.Context, c *connect.Cluster, timeout time.Duration, reas
 		if !answers {
 			continue
 		}
-		if err := c.CheckMember(ctx, i, timeout); errors.Is(err, etcd.ErrOutvoted) {
+		if err := c.CheckMember(ctx, i, timeout); errors.Is(err, etcd.ErrOutvoted) || errors.Is(err, hashes.ErrUnconfirmed) {
 			return fmt.Errorf("%s: %w", m.Name, err)
 		}
 	}

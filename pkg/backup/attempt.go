@@ -25,7 +25,9 @@ const (
 type attempt struct {
 	candidate candidate
 	options   Options
-	confirmed bool // another member has the same hash
+	confirmed bool  // another member has the same hash
+	unknown   error // why no other's hash could be compared
+	doubt     error // unknown, unless that is normal
 }
 
 // stream copies the member's snapshot to the writer that to returns, and verifies its checksum. The

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,7 +19,30 @@ import (
 )
 
 // This file decides whether a snapshot is doubtful: it may lack data, or have wrong data. Such a snapshot is still saved,
-// because it may be the last copy. But it replaces and deletes nothing, and each reason is a shortfall.
+// because it may be the last copy. But it replaces and deletes nothing, and each sign of damage is a shortfall.
+
+// attempts yields an attempt for each candidate, with the error of its confirm. One whose hash could not be compared
+// comes after those that are confirmed. A candidate is compared only once its turn has come.
+func attempts(ctx context.Context, candidates []candidate, sources []etcd.Source, options Options) iter.Seq2[*attempt, error] {
+	return func(yield func(*attempt, error) bool) {
+		var later []*attempt
+		for _, c := range candidates {
+			a := &attempt{candidate: c, options: options}
+			err := a.confirm(ctx, sources)
+			waits := a.unknown != nil || len(later) > 0 && !a.confirmed
+			if err == nil && waits {
+				later = append(later, a)
+			} else if !yield(a, err) {
+				return
+			}
+		}
+		for _, a := range later {
+			if !yield(a, nil) {
+				return
+			}
+		}
+	}
+}
 
 // confirm compares the member's hash with those of the others. It returns an error if another member should give the snapshot.
 func (a *attempt) confirm(ctx context.Context, sources []etcd.Source) error {
@@ -27,8 +51,8 @@ func (a *attempt) confirm(ctx context.Context, sources []etcd.Source) error {
 		at := slices.IndexFunc(sources, func(s etcd.Source) bool { return s.Name == c.Name })
 		verdict := hashes.Confirm(ctx, sources, at, hashes.Current, a.options.Timeout)
 		c.agreement, a.confirmed = verdict.Agreement, verdict.Confirmed
-		if verdict.Unknown != nil && ctx.Err() == nil {
-			a.options.OnEvent(Event{Source: c.Name, Note: "note: the data of " + c.Name + " was not compared with the others': " + etcd.Shorten(verdict.Unknown)})
+		if ctx.Err() == nil {
+			a.unknown, a.doubt = verdict.Unknown, verdict.Err()
 		}
 	}
 	if c.agreement == etcd.Outvoted && a.options.From == "" {
@@ -38,7 +62,23 @@ func (a *attempt) confirm(ctx context.Context, sources []etcd.Source) error {
 }
 
 // doubts returns the reasons to doubt a snapshot that the member gives now.
-func (a *attempt) doubts(ctx context.Context) (doubts []warning.Warning) {
+func (a *attempt) doubts(ctx context.Context) []warning.Warning {
+	doubts, name := a.signs(ctx), a.candidate.Name
+	if !a.options.Doubt.IsZero() {
+		doubts = append(doubts, a.options.Doubt)
+	}
+	switch {
+	case a.doubt != nil:
+		doubts = append(doubts, warning.Advisory("%s: %v, so this snapshot replaces and deletes nothing; if the members are only slow, raise --timeout",
+			name, a.doubt))
+	case a.unknown != nil:
+		a.options.OnEvent(Event{Source: name, Note: "note: the data of " + name + " was not compared with the others': " + etcd.Shorten(a.unknown)})
+	}
+	return doubts
+}
+
+// signs returns what shows that the member lacks data, or has wrong data.
+func (a *attempt) signs(ctx context.Context) (doubts []warning.Warning) {
 	c := a.candidate
 	switch {
 	case c.agreement == etcd.Outvoted:
@@ -97,6 +137,10 @@ func (a *attempt) inspect(ctx context.Context, report *Report, file *snapshot.Fi
 	if !file.Doubt.IsZero() && !a.confirmed {
 		report.Doubtful = true
 		report.Warnings = append(report.Warnings, warning.Shortfall("%s; write that object again, or restore an earlier backup", file.Doubt))
+	}
+	if !file.Gaps.IsZero() && !a.confirmed {
+		report.Doubtful = true
+		report.Warnings = append(report.Warnings, warning.Shortfall("%s; objects may be missing, or out of date", file.Gaps))
 	}
 }
 

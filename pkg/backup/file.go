@@ -62,6 +62,8 @@ type Options struct {
 	Rate int64
 	// From is the name of the only member to use. If it is empty, the best one is chosen; see rank.
 	From string
+	// Doubt is a reason that the caller has to doubt the snapshot; it may be zero.
+	Doubt warning.Warning
 	// Unreached are the members that can't be connected to. They are reported with those that fail
 	// later.
 	Unreached []Failure
@@ -197,10 +199,10 @@ func run(ctx context.Context, sources []etcd.Source, options Options, try func(c
 			sources = append(sources, c.Source)
 		}
 	}
-	tries := 0
-	for i, candidate := range candidates {
-		a := &attempt{candidate: candidate, options: options}
-		if err := a.confirm(ctx, sources); err != nil {
+	tries, left := 0, len(candidates)
+	for a, err := range attempts(ctx, candidates, sources, options) {
+		candidate := a.candidate
+		if left--; err != nil {
 			failures = append(failures, Failure{candidate.Name, err})
 			continue
 		}
@@ -218,7 +220,7 @@ func run(ctx context.Context, sources []etcd.Source, options Options, try func(c
 			return nil, failure
 		}
 		failures = append(failures, failure)
-		if i+1 < len(candidates) {
+		if left > 0 {
 			options.OnEvent(Event{Source: candidate.Name, Retry: failure})
 		}
 	}

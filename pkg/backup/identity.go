@@ -163,7 +163,12 @@ func identify(ctx context.Context, o ArchiveOptions) (identity, error) {
 	for _, source := range o.Sources {
 		// Another etcd is that for events, which has no namespaces, or has those of a hosted cluster.
 		isMain := o.Archive.ID().Etcd == "main"
-		id, err := identifyMember(ctx, source.Client, o.KubeSystemUID, isMain)
+		members, err := memberIDs(ctx, source.Client)
+		var id identity
+		if err == nil {
+			id, err = identifyMember(ctx, source.Client, o.KubeSystemUID, isMain)
+		}
+		id.Members = members
 		if isMain && id.system.denied && o.OnNotice != nil && o.Now != nil {
 			o.OnNotice(Notice{Time: o.Now(), Warning: warning.Advisory("the namespace kube-system may not be read in etcd, " +
 				"so a new cluster at the same addresses is not noticed")})
@@ -182,23 +187,27 @@ func identify(ctx context.Context, o ArchiveOptions) (identity, error) {
 	return identity{}, fmt.Errorf("read etcd's cluster ID: %w", errors.Join(failed...))
 }
 
+// memberIDs returns the sorted member list. A gRPC proxy hides it.
+func memberIDs(ctx context.Context, client *etcd.Client) (ids []segment.ID, err error) {
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, callTimeout))
+	defer cancel()
+	members, err := client.Members(ctx)
+	for _, m := range members {
+		ids = append(ids, segment.ID(m.ID))
+	}
+	slices.Sort(ids)
+	return ids, err
+}
+
 func identifyMember(ctx context.Context, client *etcd.Client, uid string, search bool) (id identity, err error) {
 	call, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, callTimeout))
 	defer cancel()
-	members, err := client.Members(call)
-	if err != nil {
-		return id, err
-	}
 	status, err := client.Status(call)
 	if err != nil {
 		return id, err
 	}
 	id.KubeSystemUID, id.Cluster, id.empty = uid, segment.ID(status.ClusterID), status.Revision <= 1
 	id.revision = status.Revision
-	for _, m := range members {
-		id.Members = append(id.Members, segment.ID(m.ID))
-	}
-	slices.Sort(id.Members)
 	if id.system, err = readNamespace(ctx, client, usualPrefix); err != nil {
 		return id, err
 	}

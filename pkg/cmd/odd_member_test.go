@@ -63,6 +63,9 @@ func TestNothingIsReadFromAnOddMember(t *testing.T) {
 			t.Fatal(err)
 		}
 		expect("undelete cm/b -n a --yes --wait 0", cli.ExitOK, "is back")
+		if err := leader.Health(t.Context()); err != nil { // it may apply the write after a follower
+			t.Fatal(err)
+		}
 		if value, _, err := leader.ValueAt(t.Context(), oddKey, 0); !bytes.Contains(value, []byte(goodValue)) {
 			t.Fatalf("undelete has written %q from %s: %v", value, odd.Name, err)
 		}
@@ -116,11 +119,14 @@ func TestALostPageOfTheOnlyMemberDeletesNothing(t *testing.T) {
 	page := strings.Repeat("Q", 4096)
 	etcdtest.Put(t, c.Open(0).Raw(), "/registry/ranges/serviceips", "k8s\x00\x01"+strings.Repeat("\x00", 70000)+"\x01")
 	etcdtest.Put(t, c.Open(0).Raw(), "/large", strings.Repeat(page, 4))
-	file, archive := "backup --overwrite -f "+filepath.Join(dir, "s.db"), "backup --keep-last 1 --no-encryption --archive-name c --archive "+t.TempDir()
+	folder := t.TempDir()
+	file, archive := "backup --overwrite -f "+filepath.Join(dir, "s.db"), "backup --keep-last 1 --no-encryption --archive-name c --archive "+folder
 	expect(file, cli.ExitOK, "ok: snapshot in")
 	expect(archive, cli.ExitOK, "the last day always stays")
 	expect(file+" --keep-last 1", cli.ExitError, "only files that backup has named itself")
 
+	etcdtest.Put(t, c.Open(0).Raw(), "/later", "only in the doubtful base")
+	c.Members[0].Server.Server.Backend().ForceCommit()
 	path := filepath.Join(c.Members[0].Dir, "member", "snap", "db")
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -141,6 +147,9 @@ func TestALostPageOfTheOnlyMemberDeletesNothing(t *testing.T) {
 	}
 	expect(file, cli.ExitError, "such as /large")
 	expect(archive, cli.ExitError, "the --keep rules were not applied")
+	aside, _ := filepath.Glob(filepath.Join(dir, "s-*-doubtful.db"))
+	expecter(t, nil)("verify "+strings.Join(aside, " "), cli.ExitDamaged, "may have lost data")
+	expecter(t, nil)("restore --latest --dry-run --out-dir "+filepath.Join(dir, "d")+" --archive-name c --archive "+folder, cli.ExitOK, "is doubtful")
 	if !fileHas(t, filepath.Join(dir, "s.db"), page+page) {
 		t.Error("the good snapshot was replaced")
 	}

@@ -21,6 +21,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -105,7 +106,7 @@ type Cluster struct {
 
 	saidDisputed atomic.Bool
 	comparing    sync.Mutex
-	compared     map[comparison]etcd.Agreement
+	compared     map[comparison]hashes.Verdict
 	refused      refusals
 	others       *others // nil unless it was opened by Endpoints
 	closeRelays  []func() error

@@ -121,6 +121,14 @@ func (c *Cluster) learnQuotas(ctx context.Context, overview etcd.Overview, timeo
 // followers, and returns nil if no member answers.
 func (c *Cluster) Reader(ctx context.Context, timeout time.Duration) *etcd.Client {
 	leader := -1
+	var uncompared *etcd.Client
+	read := func(i int) bool {
+		unknown, err := c.checkMember(ctx, i, timeout)
+		if err == nil && unknown {
+			uncompared = cmp.Or(uncompared, c.Members[i].Client)
+		}
+		return err == nil && !unknown
+	}
 	for i, m := range c.Members {
 		if m.Client == nil {
 			continue
@@ -132,33 +140,40 @@ func (c *Cluster) Reader(ctx context.Context, timeout time.Duration) *etcd.Clien
 		case err != nil || status.Learner:
 		case status.Leader == status.MemberID:
 			leader = i
-		case c.CheckMember(ctx, i, timeout) == nil:
+		case read(i):
 			return m.Client
 		}
 	}
-	if leader < 0 || c.CheckMember(ctx, leader, timeout) != nil {
-		return nil
+	if leader < 0 || !read(leader) {
+		return uncompared
 	}
 	return c.Members[leader].Client
 }
 
 // CheckMember returns an error if Members[i] should not be read: it doesn't answer, or most others have different data.
-// If no majority agrees, there is only a notice, unless WritesBack is set.
+// With WritesBack, it is also an error if no majority agrees, or the hashes should have been compared, and could not be.
 func (c *Cluster) CheckMember(ctx context.Context, i int, timeout time.Duration) error {
+	_, err := c.checkMember(ctx, i, timeout)
+	return err
+}
+
+// checkMember also reports whether a member that can be compared would be better.
+func (c *Cluster) checkMember(ctx context.Context, i int, timeout time.Duration) (unknown bool, err error) {
 	agreement, err := etcd.Check(ctx, c.Sources(), i, timeout)
 	if err != nil {
-		return err
+		return false, err
 	}
+	verdict := hashes.Verdict{Agreement: agreement}
 	if agreement == etcd.Agrees {
-		agreement = c.compareHashes(ctx, i, timeout)
+		verdict = c.compareHashes(ctx, i, timeout)
 	}
-	if agreement == etcd.Outvoted || c.WritesBack {
-		return agreement.Err()
+	if verdict.Agreement == etcd.Outvoted || c.WritesBack {
+		return verdict.Unknown != nil, cmp.Or(verdict.Agreement.Err(), verdict.Err())
 	}
-	if agreement == etcd.Disputed && c.notice != nil && !c.saidDisputed.Swap(true) {
+	if verdict.Agreement == etcd.Disputed && c.notice != nil && !c.saidDisputed.Swap(true) {
 		c.notice(warning.AdvisoryLine("the members have different data, and no majority agrees; this reads %s", c.Members[i].Name))
 	}
-	return nil
+	return false, nil
 }
 
 // comparison is a member's hash, compared to some depth.
@@ -168,28 +183,28 @@ type comparison struct {
 }
 
 // compareHashes compares each member once in a command, because they read their databases for that.
-func (c *Cluster) compareHashes(ctx context.Context, i int, timeout time.Duration) etcd.Agreement {
+func (c *Cluster) compareHashes(ctx context.Context, i int, timeout time.Duration) hashes.Verdict {
 	key := comparison{c.Members[i].Name, hashes.Cheap}
 	if c.WritesBack {
 		key.depth = hashes.History
 	}
 	c.comparing.Lock()
 	defer c.comparing.Unlock()
-	if agreement, known := c.compared[key]; known {
-		return agreement
+	if verdict, known := c.compared[key]; known {
+		return verdict
 	}
 	verdict := hashes.Confirm(ctx, c.Sources(), i, key.depth, timeout)
 	if ctx.Err() != nil {
-		return verdict.Agreement
+		return verdict
 	}
-	if verdict.Unknown != nil && c.WritesBack && c.notice != nil {
+	if normal := verdict.Unknown != nil && verdict.Err() == nil; normal && c.WritesBack && c.notice != nil {
 		c.notice("note: the data of " + key.member + " was not compared with the others': " + etcd.Shorten(verdict.Unknown))
 	}
 	if c.compared == nil {
-		c.compared = map[comparison]etcd.Agreement{}
+		c.compared = map[comparison]hashes.Verdict{}
 	}
-	c.compared[key] = verdict.Agreement
-	return verdict.Agreement
+	c.compared[key] = verdict
+	return verdict
 }
 
 // PeerCertificates returns the certificates that a member presents to its peers. This is not possible

@@ -50,9 +50,15 @@ func (c *Ctl) HashKV(ctx context.Context, revision int64) (Hash, error) {
 			HashRevision    int64  `json:"hash_revision"`
 		}
 	}
-	if err := c.read(ctx, &answers, "endpoint", "hashkv", "--rev="+strconv.FormatInt(revision, 10)); err != nil {
-		if strings.Contains(err.Error(), rpctypes.ErrCompacted.Error()) {
-			err = rpctypes.ErrCompacted
+	args := []string{"endpoint", "hashkv", "--rev=" + strconv.FormatInt(revision, 10)}
+	if end, bounded := ctx.Deadline(); bounded { // etcdctl's usual limit is too short for a large database
+		args = append(args, "--command-timeout="+max(time.Until(end).Round(time.Second), time.Second).String())
+	}
+	if err := c.read(ctx, &answers, args...); err != nil {
+		for _, known := range []error{rpctypes.ErrCompacted, rpctypes.ErrFutureRev, rpctypes.ErrPermissionDenied} {
+			if strings.Contains(err.Error(), known.Error()) {
+				return Hash{}, known
+			}
 		}
 		return Hash{}, err
 	}

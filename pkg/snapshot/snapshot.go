@@ -55,6 +55,8 @@ type File struct {
 	Warnings []warning.Warning `json:"warnings,omitempty"`
 	// Doubt is the one of Warnings that is about likely damage, which can't be proven; or it is zero.
 	Doubt warning.Warning `json:"-"`
+	// Gaps is the one of Warnings that is about lost records; or it is zero.
+	Gaps warning.Warning `json:"-"`
 
 	file  *os.File      // the file given to OpenFile, which the caller closes
 	found *Found        // set by Found.Open
@@ -193,8 +195,9 @@ func (d *Database) verify(ctx context.Context) (*File, error) {
 		f.Warnings = append(f.Warnings, f.Doubt)
 	}
 	if found.missing > 0 {
-		f.Warnings = append(f.Warnings, warning.Advisory("the source had lost the records of %s between %d and %d",
-			etcd.Count(found.missing, "revision"), max(d.CompactRevision, 1), d.Revision))
+		f.Gaps = warning.Advisory("the source had lost the records of %s between %d and %d",
+			etcd.Count(found.missing, "revision"), max(d.CompactRevision, 1), d.Revision)
+		f.Warnings = append(f.Warnings, f.Gaps)
 	}
 	return f, nil
 }

@@ -83,6 +83,8 @@ It works without a quorum too, but the latest writes may then be missing.`
 
 // Options are the options of "kubectl etcd backup".
 type Options struct {
+	doubt warning.Warning // about the member that is read
+
 	cli.Target
 	file         string
 	from         string
@@ -196,7 +198,7 @@ func (o *Options) run(ctx context.Context) (err error) {
 	}
 	result, err := o.save(ctx, c, sources)
 	if _, twins := errors.AsType[*split.TwinsError](err); twins && c.Node != nil && !c.Node.Remote && c.Members[0].Err == nil {
-		o.Warn(warning.Advisory("%s; this backup has only the data of this node", err))
+		o.doubt = warning.Shortfall("%s; this backup has only the data of this node", err)
 		o.from = c.Members[0].Name
 		result, err = o.save(ctx, c, sources)
 	}
@@ -344,7 +346,7 @@ func (o *Options) engineOptions(c *connect.Cluster, progress *render.Progress) b
 
 // snapshotOptions returns the options for reading a snapshot, whatever it is written to.
 func (o *Options) snapshotOptions(c *connect.Cluster) backup.Options {
-	return backup.Options{From: o.from, Unreached: unreached(c), AbortAtQuota: o.QuotaShare, Timeout: o.Timeout}
+	return backup.Options{From: o.from, Doubt: o.doubt, Unreached: unreached(c), AbortAtQuota: o.QuotaShare, Timeout: o.Timeout}
 }
 
 // defaultBackupName returns a file name without colons, which Windows does not allow.

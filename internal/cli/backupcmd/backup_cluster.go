@@ -12,7 +12,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/agefile"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/series"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -78,10 +77,6 @@ func (o *Options) checkOverwrite(ctx context.Context, c *connect.Cluster, source
 		return nil
 	}
 	id, err := backup.Identify(ctx, o.chosen(sources), o.uid)
-	if errors.Is(err, etcd.ErrProxy) { // it still passes on a snapshot
-		o.Warn(warning.Advisory("through a proxy, it is not checked that etcd still has the cluster in %s; connect to the members themselves", o.file))
-		return nil
-	}
 	if err != nil {
 		return explainBackup(ctx, c, err)
 	}

@@ -44,8 +44,12 @@ func (o *verifyOptions) runSnapshot(ctx context.Context, given []fitting.Candida
 		return err
 	}
 	v.Verdict = v.Rebuild.verdict()
+	word, tone, text := "ok", render.Good, "is a complete snapshot"
+	if !read.File.Doubt.IsZero() || !read.File.Gaps.IsZero() {
+		v.Verdict, word, tone, text = verdictDamaged, "damaged", render.Bad, "can be restored, but its member may have lost data; keep an earlier backup"
+	}
 	err = o.Print(render.Object{Kind: "SnapshotVerification", Name: o.file, Value: v}, func(s *render.Screen) {
-		s.Say(2, s.State("ok", render.Good), render.Cell{Text: fmt.Sprintf(": %s is a complete snapshot", v.Path), Tone: render.Strong})
+		s.Say(2, s.State(word, tone), render.Cell{Text: fmt.Sprintf(": %s %s", v.Path, text), Tone: render.Strong})
 		views.Fact(s, "read", "revision %d, %s", v.Revision, etcd.Count(v.Keys, "key"))
 		views.Warnings(s, v.Warnings)
 		o.viewRebuild(s, v.Rebuild)

@@ -123,6 +123,8 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 	o.AskOthers = true // the plan depends on every member
 	if o.wish != nil && o.wish.goes {
 		o.guard.Removes([]string{o.wish.old}, o.wish.new != nil)
+	} else if o.wish != nil {
+		o.guard.Removes(nil, o.wish.new != nil)
 	}
 	c, err := o.ConnectToChange(ctx, o.UpkeepFlags, "change the members of", o.ownersWay)
 	if err != nil {

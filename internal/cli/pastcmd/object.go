@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/facts"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -309,6 +310,10 @@ func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (mem
 	err := cli.Unread(ctx, cluster, t.Timeout, reasons...)
 	if errors.Is(err, etcd.Disputed.Err()) {
 		err = cli.WithHint(err, "nothing was changed. Read a backup instead: %s", rerun.Set("--from-file", rerun.File))
+	}
+	if errors.Is(err, hashes.ErrUnconfirmed) {
+		err = cli.WithHint(err, "nothing was changed. If the members are only slow, allow more time: %s; or read a backup instead: %s",
+			rerun.Set("--timeout", rerun.Duration), rerun.Set("--from-file", rerun.File))
 	}
 	return nil, err
 }

@@ -33,16 +33,33 @@ const (
 
 const (
 	// tries is how often members are asked, if they compact in between or one lags.
-	tries = 3
+	tries = 4
 	// readLimit is how long a member may take to read its database.
 	readLimit = time.Minute
 )
+
+// ErrUnconfirmed means that other voters answer, and none of their hashes could be compared with a member's.
+var ErrUnconfirmed = errors.New("no other member confirms its data")
+
+// errVersions is why different hashes prove nothing.
+var errVersions = errors.New("the others run another minor version of etcd, which may hash in another way")
 
 // Verdict is what the other members say about the data of one.
 type Verdict struct {
 	Agreement etcd.Agreement // it is Agrees also if nothing could be compared
 	Confirmed bool           // another member has the same hash, and none outvotes or disputes it
 	Unknown   error          // why nothing could be compared, although another voter has answered
+}
+
+// Err returns [ErrUnconfirmed] with the reason, unless that is normal for a healthy cluster, however often it is asked: in an
+// upgrade, or for a user without the role root, who gets no hashes.
+func (v Verdict) Err() error {
+	for _, normal := range []error{nil, errVersions, etcd.ErrPermission, rpctypes.ErrPermissionDenied} {
+		if errors.Is(v.Unknown, normal) {
+			return nil
+		}
+	}
+	return fmt.Errorf("%w (%s)", ErrUnconfirmed, etcd.Shorten(v.Unknown))
 }
 
 // Confirm compares the hash of sources[i] with those of the other voters, before something is read from it. It can't see
@@ -174,7 +191,10 @@ func (p *poll) run(ctx context.Context, enough int) Verdict {
 		}
 	}
 	if result.Agreement == etcd.Agrees && result.Same < 2 {
-		return Verdict{Unknown: cmp.Or(failed, errors.New("the members have compacted meanwhile, or run different versions"))}
+		if failed == nil && Moved(p.answers) {
+			failed = errors.New("the members have compacted at different revisions")
+		}
+		return Verdict{Unknown: cmp.Or(failed, errVersions)}
 	}
 	return Verdict{Agreement: result.Agreement, Confirmed: result.Agreement == etcd.Agrees}
 }
@@ -207,14 +227,14 @@ func (p *poll) hash(ctx context.Context, v voter, revision int64) (etcd.Hash, er
 	}
 	hash.Hash = crc32.ChecksumIEEE(fmt.Append(nil, hash.Hash, first.Hash))
 	if !slices.ContainsFunc(p.voters, func(v voter) bool { return v.Client == nil }) {
-		hash.Hash, err = addReplaced(ctx, hash.Hash, v.Client, hash.CompactRevision+1, p.timeout)
+		hash.Hash, err = addReplaced(ctx, hash.Hash, v.Client, hash.CompactRevision+1)
 	}
 	return hash, err
 }
 
 // addReplaced adds to a checksum the values that one revision has replaced or deleted.
-func addReplaced(ctx context.Context, sum uint32, client *etcd.Client, revision int64, timeout time.Duration) (uint32, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func addReplaced(ctx context.Context, sum uint32, client *etcd.Client, revision int64) (uint32, error) {
+	ctx, cancel := context.WithCancel(ctx) // no shorter limit: the answer has up to 1000 revisions
 	defer cancel()
 	answer := <-client.Raw().Watch(ctx, "\x00", clientv3.WithFromKey(), clientv3.WithRev(revision), clientv3.WithPrevKV())
 	if err := cmp.Or(answer.Err(), ctx.Err()); err != nil {

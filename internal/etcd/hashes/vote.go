@@ -50,7 +50,10 @@ func (b Ballot) covers(other Ballot) bool {
 
 // differs reports whether two hashes prove different data. Minor versions may hash in different ways (etcd issue 18274).
 func (b Ballot) differs(other Ballot) bool {
-	return b.covers(other) && b.Hash.Hash != other.Hash.Hash && minorVersion.FindString(b.Version) == minorVersion.FindString(other.Version)
+	return b.covers(other) && b.Hash.Hash != other.Hash.Hash && HashAlike(b.Version, other.Version)
 }
+
+// HashAlike reports whether two versions of etcd are known to give the same hash for the same data.
+func HashAlike(a, b string) bool { return minorVersion.FindString(a) == minorVersion.FindString(b) }
 
 var minorVersion = regexp.MustCompile(`^\d+\.\d+`)
