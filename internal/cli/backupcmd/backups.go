@@ -312,7 +312,7 @@ func verifiedText(v *store.Verified) command.Text {
 	case v.Faults > 0:
 		return command.Textf("%s, with %s", render.Time(v.At), etcd.Count(v.Faults, "fault"))
 	case v.Deep:
-		return command.Textf("%s: restored and compared, to revision %d", render.Time(v.At), v.Last)
+		return command.Textf("%s: restored as a test, to revision %d", render.Time(v.At), v.Last)
 	case v.Opened:
 		return command.Textf("%s: decrypted, to revision %d", render.Time(v.At), v.Last)
 	}
