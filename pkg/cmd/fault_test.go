@@ -19,6 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
@@ -115,9 +116,9 @@ var sentinels = map[string]error{
 	"rollout.ErrSingle":     rollout.ErrSingle, "rollout.ErrNoSpare": rollout.ErrNoSpare, "rollout.ErrUnhealthy": rollout.ErrUnhealthy, "rollout.ErrValue": rollout.ErrValue,
 	"rollout.ErrNoWrite": rollout.ErrNoWrite, "rollout.ErrNodes": rollout.ErrNodes, "rollout.ErrManifest": rollout.ErrManifest, "rollout.ErrRolledBack": rollout.ErrRolledBack, "rollout.ErrUnreached": rollout.ErrUnreached,
 	"lock.ErrHeld": lock.ErrHeld, "lock.ErrLost": lock.ErrLost, "safeyaml.ErrAliases": safeyaml.ErrAliases,
-	"top.ErrSlow":         top.ErrSlow,
-	"past.ErrSilent":      past.ErrSilent,
-	"tune.ErrNoStart":     tune.ErrNoStart,
+	"top.ErrSlow":     top.ErrSlow,
+	"past.ErrSilent":  past.ErrSilent,
+	"tune.ErrNoStart": tune.ErrNoStart, "hashes.ErrUnconfirmed": hashes.ErrUnconfirmed,
 	"tunnel.ErrForbidden": tunnel.ErrForbidden, "tunnel.ErrKubelet": tunnel.ErrKubelet, "tunnel.ErrRefused": tunnel.ErrRefused,
 	"recording.ErrNotRecording": recording.ErrNotRecording, "recording.ErrDamaged": recording.ErrDamaged, "recording.ErrNewer": recording.ErrNewer,
 	"recording.ErrTooLarge": recording.ErrTooLarge, "dial.ErrSlowCtl": dial.ErrSlowCtl, "machines.ErrEncrypted": machines.ErrEncrypted,
@@ -143,7 +144,7 @@ var within = map[string]bool{
 	"machines.ErrEncrypted": true, // a warning
 	"cli.ErrCancelled":      true, // the user's own answer needs no hint
 
-	"bringback.ErrMayBeCopy": true, // undelete and revert add their own hints
+	"bringback.ErrMayBeCopy": true, "hashes.ErrUnconfirmed": true, // undelete and revert add their own hints
 
 	// health --replay adds its own hints.
 	"recording.ErrNotRecording": true, "recording.ErrDamaged": true, "recording.ErrNewer": true, "recording.ErrTooLarge": true,
