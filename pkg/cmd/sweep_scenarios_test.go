@@ -90,7 +90,7 @@ func backupSituations() []sweep.Situation {
 			{Line: "backup {direct} -f {dir}/old.db --overwrite", Code: 1, Shows: "another cluster", Guard: true},
 			{Line: "backup {direct} -f {dir}/new.db --cluster-uid " + sweep.UID, Code: 1, Shows: "another cluster", Guard: true},
 			{
-				Line: "agent install {kube} --image i --dry-run" + plainArchive, Code: 1, Shows: "another cluster", Guard: true,
+				Line: "agent install {kube} --image i --copy-credentials --dry-run" + plainArchive, Code: 1, Shows: "another cluster", Guard: true,
 				Despite: "namespaces/kube-system ", // the agents compare etcd itself with the archive, before they write
 			},
 			{Line: "undelete cm/lost -n default --from-file {dir}/old.db --dry-run {direct}", Code: 1, Shows: "another cluster", Guard: true},
