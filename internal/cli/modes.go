@@ -40,7 +40,7 @@ func (m Mode) IsOn(l Line) bool { return m.On == nil || m.On(l) }
 // something, and is refused where no mode uses it.
 const harmless = TargetFlags + " " + KubectlFlags + " archive-etcd archive-name identity store-ca" + // the way to something that isn't needed
 	" copy-credentials copy-proxy force no-encryption overrule overwrite shared-folder skip-hash-check" + // consent that isn't needed
-	" flush sample scratch-dir spool-max wait" // the settings of work that isn't done
+	" flush output sample scratch-dir spool-max wait" // the settings of work that isn't done
 
 func isHarmless(flag string) bool { return slices.Contains(strings.Fields(harmless), flag) }
 
