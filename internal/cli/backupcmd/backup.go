@@ -56,11 +56,11 @@ const backupExample = `  # Write a snapshot into this folder, named etcd-<cluste
 
 const backupLong = `Writes an etcd snapshot to a file, or backs up into an archive.
 
-The snapshot comes from the least busy follower; if that member fails, another one is used. The
-checksum is verified, and the file appears only when it is complete. It is a normal etcd snapshot, so
-etcdutl can restore it as well. With --recipient it is encrypted while it arrives, so that no plain
-text reaches the disk. A plain file needs --no-encryption if its name ends in .age, or if it takes the
-place of an encrypted one.
+The snapshot comes from the least busy follower that the others confirm. Without a quorum it is saved
+too, but the exit code is 1, because the latest writes may be missing. The file appears only when it
+is complete and verified. etcdutl can restore it as well. With --recipient it is encrypted while it
+arrives, so that no plain text reaches the disk. A plain file needs --no-encryption if its name ends
+in .age, or if it takes the place of an encrypted one.
 
 Without a client certificate at a terminal, the command offers to use a node's. In scripts choose
 --relay (the key stays on the node) or --helper (the key is read into memory).
@@ -73,13 +73,11 @@ store doesn't take wait in --scratch-dir, also for the next writer.
 The --keep rules and --max-size delete old backups once the new one is verified. Without an archive,
 they delete only the snapshots in this folder that backup has named for the same cluster, with a rule.
 
-While a snapshot is read, etcd can't reuse freed space. The backup therefore stops when the database
+While a snapshot is read, etcd can't reuse freed space. So the backup stops when the database
 grows to --abort-at-quota of its quota.
 
 A backup has only etcd's data. To rebuild a control plane whose machines are lost, you also need a
-node's keys and manifests. The agent stores them; otherwise the report shows how to save them.
-
-It works without a quorum too, but the latest writes may then be missing.`
+node's keys and manifests. The agent stores them; otherwise the report shows how to save them.`
 
 // Options are the options of "kubectl etcd backup".
 type Options struct {
