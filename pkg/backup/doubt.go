@@ -96,8 +96,11 @@ func (a *attempt) signs(ctx context.Context) (doubts []warning.Warning) {
 	var late error
 	if c.withoutQuorum {
 		doubts = append(doubts, c.leaderlessWarnings()...)
-	} else if late = a.catchUp(ctx); late == nil {
-		return doubts
+	} else {
+		late = a.catchUp(ctx)
+		if late == nil {
+			return doubts
+		}
 	}
 	switch {
 	case c.lag > maxLag:

@@ -202,7 +202,8 @@ func run(ctx context.Context, sources []etcd.Source, options Options, try func(c
 	tries, left := 0, len(candidates)
 	for a, err := range attempts(ctx, candidates, sources, options) {
 		candidate := a.candidate
-		if left--; err != nil {
+		left--
+		if err != nil {
 			failures = append(failures, Failure{candidate.Name, err})
 			continue
 		}

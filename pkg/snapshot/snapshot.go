@@ -191,7 +191,8 @@ func (d *Database) verify(ctx context.Context) (*File, error) {
 		return nil, err
 	}
 	f.Version = string(cluster[clusterVersionKey])
-	if f.Doubt = found.lost.warning(); !f.Doubt.IsZero() {
+	f.Doubt = found.lost.warning()
+	if !f.Doubt.IsZero() {
 		f.Warnings = append(f.Warnings, f.Doubt)
 	}
 	if found.missing > 0 {

@@ -99,7 +99,8 @@ func (o *compactOptions) complete(args []string) error {
 	if !until.Time().IsZero() {
 		o.keep, o.now = now.Sub(until.Time()), func() time.Time { return now } // the time to connect must not move the moment
 	}
-	switch o.moment = until; {
+	o.moment = until
+	switch {
 	case err != nil || until.Revision() > 0 || o.keep >= time.Minute:
 		return err
 	case until.IsZero():

@@ -159,7 +159,8 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 			done.list = append(done.list, *view.Member)
 		}
 	}
-	if done.Plan, err = plan(o.guard.Marked(overview)); err != nil {
+	done.Plan, err = plan(o.guard.Marked(overview))
+	if err != nil {
 		return err
 	}
 	if len(blocked) > 0 { // the plan's own advice takes the data for sound

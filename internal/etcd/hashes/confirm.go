@@ -130,7 +130,8 @@ func callVoters(ctx context.Context, sources []etcd.Source, i int, timeout time.
 			impatient = true
 			cancel()
 		case at := <-done:
-			if left--; statuses[at] != nil {
+			left--
+			if statuses[at] != nil {
 				answered, own = answered+1, own || at == i
 			}
 			if enough := own && 2*answered > len(sources); enough && !patient && grace == nil {
@@ -186,7 +187,8 @@ func (p *poll) run(ctx context.Context, enough int) Verdict {
 			continue
 		}
 		ballots = append(ballots, Ballot{hash, v.status.Version})
-		if result = Vote(ballots, len(p.voters)/2+1)[0]; result.Same >= enough {
+		result = Vote(ballots, len(p.voters)/2+1)[0]
+		if result.Same >= enough {
 			break
 		}
 	}

@@ -131,7 +131,8 @@ func (s Spec) history(ctx context.Context, r reader, key string, from, to Moment
 	}
 	_, live := r.(running)
 	found.Further = live && from.IsZero() && found.From > 1
-	if found.Begin, err = timeOf(ctx, state, state.Prefix, found.From); err == nil {
+	found.Begin, err = timeOf(ctx, state, state.Prefix, found.From)
+	if err == nil {
 		found.End, err = timeOf(ctx, state, state.Prefix, found.To)
 	}
 	return found, err
