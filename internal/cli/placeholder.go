@@ -21,7 +21,8 @@ var placeholders = []struct {
 	unless  string // a hint that contains this already explains the placeholder
 }{
 	{words: "--archive LOCATION", meaning: command.Textf("LOCATION is the folder or bucket of your backups, such as /mnt/backups or s3://my-bucket/etcd"), unless: "s3://BUCKET"},
-	{words: "--recipient KEY", meaning: command.Textf("KEY is your backups' public key (age1…); if you have none yet, this creates one: %s", createKey), unless: " keygen "},
+	{words: "--recipient KEY", meaning: command.Textf("KEY is your backups' public key (age1…); if you have none yet, this creates one: %s",
+		createKey), unless: " keygen "},
 	{words: "--trusted-writer KEY", meaning: command.Textf("SIGN-KEY is the file that the backup was given with --sign-key, and KEY is the line that ssh-keygen prints, in quotes")},
 	{words: "--sign-key FILE", meaning: command.Textf("FILE is a private key made by keygen --signing; use the one that has signed this archive so far")},
 	{words: "--identity FILE", meaning: command.Textf("FILE is the file that agent install or keygen wrote when the backup was set up, such as archive-key.txt")},

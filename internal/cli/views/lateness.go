@@ -9,10 +9,10 @@ import (
 
 // Lateness says why a backup is not on time.
 func Lateness(v timely.Verdict) string {
-	switch {
-	case v.State == timely.Missing:
+	switch v.State {
+	case timely.Missing:
 		return "there is none that can be restored"
-	case v.State == timely.WrongClock:
+	case timely.WrongClock:
 		return "the newest backup is from " + render.Time(v.Newest) + ", in the future, so its age is not known"
 	}
 	text := "the newest backup is from " + Ago(v.Age) + ", and the limit is " + duration.HumanDuration(v.LateAfter)

@@ -111,8 +111,8 @@ func TestLatestBesideALostObject(t *testing.T) {
 			}
 			p, notices, err := planOf(t, a, "", Latest())
 			var told bool
-			switch {
-			case pattern == "timeline.json":
+			switch pattern {
+			case "timeline.json":
 				told = err == nil && p.Timeline.ID == ids[1] && strings.Contains(notices, "warning:")
 			default:
 				told = errors.Is(err, store.ErrDamaged)
