@@ -15,12 +15,8 @@ import (
 
 // A Command is a command line of this program.
 type Command struct {
-	Args  []string // after "kubectl etcd"; for Again, what to add
+	Args  []string // after "kubectl etcd"
 	Needs Needs
-
-	again     bool
-	without   []string
-	arguments []string
 }
 
 // Needs says what a command has to be able to reach. Cluster|Archive means both.
@@ -57,9 +53,6 @@ type Flags struct {
 
 // With returns the command line with the flags that c needs, quoted for a shell.
 func (c Command) With(flags Flags) string {
-	if c.again {
-		return Join(c.change(flags.Typed))
-	}
 	argv := append([]string{"kubectl", "etcd"}, c.Args...)
 	if c.Needs&Cluster != 0 {
 		argv = append(argv, flags.Cluster...)

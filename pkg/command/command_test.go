@@ -26,27 +26,6 @@ func TestCommandWithFlags(t *testing.T) {
 	}
 }
 
-// What the user typed is printed again with the mistake corrected.
-func TestAgain(t *testing.T) {
-	typed := command.Flags{Typed: command.Line{
-		Command: []string{"member", "add"}, Arguments: []string{"my node", "--", "get", "pods"},
-		Flags: [][]string{{"--context", "prod"}, {"--relay"}, {"--wait", "0s"}},
-	}}
-	for _, test := range []struct {
-		command command.Command
-		want    string
-	}{
-		{command.Again(), "kubectl etcd member add 'my node' --context prod --relay --wait 0s -- get pods"},
-		{command.Again("--wait", "5m", "--yes"), "kubectl etcd member add 'my node' --context prod --relay --wait 5m --yes -- get pods"},
-		{command.Again().Without("--relay", "--context", "my node"), "kubectl etcd member add --wait 0s -- get pods"},
-		{command.Again().For("node3", "--", "top"), "kubectl etcd member add node3 --context prod --relay --wait 0s -- top"},
-	} {
-		if got := test.command.With(typed); got != test.want {
-			t.Errorf("%s, want %s", got, test.want)
-		}
-	}
-}
-
 // A text keeps its commands until it is printed, even inside another text. In JSON it is a string.
 func TestText(t *testing.T) {
 	status := command.New(command.Cluster, "status")

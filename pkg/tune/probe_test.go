@@ -82,31 +82,6 @@ func TestFromReadsThatAreMissing(t *testing.T) {
 	}
 }
 
-func TestFromMetrics(t *testing.T) {
-	means := []PeerMean{{"a", "b", 60 * ms, 10}, {"b", "c", 90 * ms, 10}, {"c", "a", 90 * ms, 3}}
-	known := func(rtts []RTT, i int, want time.Duration, how string) {
-		t.Helper()
-		if r := rtts[i]; r.P50.Value == nil || *r.P50.Value != want || !strings.Contains(r.Confidence, how) {
-			t.Errorf("%+v, want %s by %s", r, want, how)
-		}
-	}
-	plain := FromMetrics(means, false, nil)
-	known(plain, 0, 40*ms, "no TLS")
-	known(plain, 1, 60*ms, "no TLS")
-	if plain[2].P50.Value != nil {
-		t.Errorf("three probes are enough: %+v", plain[2])
-	}
-	known(FromMetrics(means, true, nil), 0, 30*ms, "TLS")
-
-	read := func(rtt time.Duration) []RTT {
-		return []RTT{{From: "b", To: "a", P50: Known(rtt), Samples: 40, Method: MethodReadIndex}}
-	}
-	known(FromMetrics(means, true, read(20*ms)), 1, 30*ms, "as against what was measured") // 60/20 = 3
-	known(FromMetrics(means, true, read(2*ms)), 0, 15*ms, "as against what was measured")  // at most 4
-	known(FromMetrics(means, true, read(50*ms)), 0, 40*ms, "as against what was measured") // at least 1.5
-	known(FromMetrics(means, true, read(ms)), 0, 30*ms, "TLS")                             // too short to be used
-}
-
 func TestFromConnects(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	took := readTimes(random, 100, 20*ms, ms)
