@@ -76,7 +76,7 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 		}
 	}
 	data, err := snapshot.ReadDataDir(ctx, database(n.DataDir))
-	if l.Lists, l.Addresses = n.lists(ctx, data), members.Addresses(); err == nil {
+	if l.Lists, l.Addresses = n.lists(ctx, data), checks.OwnAddresses(); err == nil {
 		l.Members, l.Revision = members.Labels(members.Data, l.Lists), data.Revision
 	}
 	if quota := checks.QuotaOf(n.host()); quota.From != "" {

@@ -149,7 +149,7 @@ func (j *Journal) oneCluster(ctx context.Context, sources []etcd.Source) error {
 
 // oldMembers returns a problem for each member that was left out, and whose etcd still answers.
 func (j *Journal) oldMembers(ctx context.Context) (problems []string) {
-	peers := members.URLs(j.leftOut, members.Addresses())
+	peers := members.URLs(j.leftOut, checks.OwnAddresses())
 	if len(peers) == 0 {
 		return nil
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -84,7 +83,7 @@ func serverFlaw(ctx context.Context, server, listens string) string {
 
 // isOwn reports whether a host is sure to be this machine. [has] is true of every address with ip_nonlocal_bind, as is common with keepalived.
 func isOwn(host string) bool {
-	return host == "localhost" || net.ParseIP(host).IsLoopback() || slices.Contains(members.Addresses(), host)
+	return host == "localhost" || net.ParseIP(host).IsLoopback() || slices.Contains(OwnAddresses(), host)
 }
 
 // mayServe reports whether a listener has the port of a URL, and no other IP address.
@@ -121,4 +120,15 @@ func DeadProxy(ctx context.Context, host node.Host, planned []restore.Target) []
 		}
 	}
 	return nil
+}
+
+// OwnAddresses returns the IP addresses of this machine.
+func OwnAddresses() (all []string) {
+	found, _ := net.InterfaceAddrs() // without them, more addresses are asked
+	for _, address := range found {
+		if network, ok := address.(*net.IPNet); ok && network.IP.IsGlobalUnicast() {
+			all = append(all, network.IP.String())
+		}
+	}
+	return all
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
@@ -68,7 +67,7 @@ func Addresses(host node.Host) (found []Finding) {
 			holder, place = "etcd", host.Config(node.Etcd)
 		}
 		problem := holder + " has the address " + gone + ", which this node doesn't have"
-		if own := members.Addresses(); len(own) > 0 {
+		if own := OwnAddresses(); len(own) > 0 {
 			problem += " (it has " + strings.Join(own[:min(len(own), 3)], ", ") + ")"
 		}
 		found = append(found, Finding{problem, "give the node the address " + gone + " again; that may be all that etcd needs\n" +
@@ -103,15 +102,4 @@ func Volume(host node.Host) []Finding {
 		return []Finding{{fmt.Sprintf("etcd's --data-dir %s is on a read-only volume", dir), fmt.Sprintf("delete readOnly from the mount %s in %s", mount.Name, manifest)}}
 	}
 	return nil
-}
-
-// LeftRunning finds that a recovery would leave an etcd running, although its member is lost or has moved.
-func LeftRunning(o members.Other) (found Finding, runs bool) {
-	at := strings.Join(o.Hosts(), " or ")
-	if o.Moved {
-		found = Finding{"an etcd still answers at its earlier address " + at, "stop the etcd at " + at + ", or switch that machine off"}
-	} else {
-		found = Finding{"it is named as lost, but its etcd still answers at " + at, "stop etcd for good, or switch the machine off; to keep that node, leave it out of --lost, and let it take part"}
-	}
-	return found, o.Reply == members.Runs && (o.Lost || o.Moved)
 }

@@ -8,12 +8,12 @@ package members
 import (
 	"cmp"
 	"context"
-	"net"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -245,7 +245,7 @@ func URLs(others []Other, own []string) (urls []string) {
 // Alone returns the members of a new cluster for a node that can't log in to the others: itself, and all that would be
 // missing otherwise. Each of them has to take part.
 func Alone(ctx context.Context, host node.Host, lists []List, own Member, lost []string) Choice {
-	answers := Ask(ctx, host, URLs(Compare(lists, []Member{own}, lost, nil), Addresses())...)
+	answers := Ask(ctx, host, URLs(Compare(lists, []Member{own}, lost, nil), checks.OwnAddresses())...)
 	planned, unknown := choose(lists, own, lost, answers)
 	c := Choice{Planned: planned, Others: Compare(lists, planned, lost, answers), Unknown: unknown}
 	for _, m := range planned[1:] {
@@ -294,13 +294,14 @@ func bestURLs(o Other, lists []List, answers Answers) []string {
 	return o.PeerURLs[:1]
 }
 
-// Addresses returns the IP addresses of this machine.
-func Addresses() (all []string) {
-	found, _ := net.InterfaceAddrs() // without them, more addresses are asked
-	for _, address := range found {
-		if network, ok := address.(*net.IPNet); ok && network.IP.IsGlobalUnicast() {
-			all = append(all, network.IP.String())
-		}
+// LeftRunning finds that a recovery would leave an etcd running, although its member is lost or has moved.
+func LeftRunning(o Other) (found checks.Finding, runs bool) {
+	at := strings.Join(o.Hosts(), " or ")
+	if o.Moved {
+		found = checks.Finding{Problem: "an etcd still answers at its earlier address " + at, Fix: "stop the etcd at " + at + ", or switch that machine off"}
+	} else {
+		found = checks.Finding{Problem: "it is named as lost, but its etcd still answers at " + at, Fix: "stop etcd for good, or switch the machine off; " +
+			"to keep that node, leave it out of --lost, and let it take part"}
 	}
-	return all
+	return found, o.Reply == Runs && (o.Lost || o.Moved)
 }

@@ -79,7 +79,7 @@ func PlanOnNode(ctx context.Context, left recover.Look, backup *recover.Review, 
 		return p, &SilentError{chosen.Silent}
 	}
 	for _, o := range p.Others {
-		if f, runs := checks.LeftRunning(o); runs {
+		if f, runs := members.LeftRunning(o); runs {
 			found = append(found, recover.Obstacle{Kind: checks.LostKind, Member: o.Label(), Problem: f.Problem, Fix: f.Fix})
 		}
 	}

@@ -209,7 +209,7 @@ func survivors(ctx context.Context, o order) (found []recover.Obstacle) {
 		others = append(others, members.Other{Member: m})
 	}
 	asking.Go(func() {
-		answers = members.AskWith(ctx, &tls.Config{RootCAs: pool(o.EtcdCA)}, members.URLs(others, members.Addresses())...)
+		answers = members.AskWith(ctx, &tls.Config{RootCAs: pool(o.EtcdCA)}, members.URLs(others, checks.OwnAddresses())...)
 	})
 	_, noAPIServer := handshake(ctx, plan.Endpoint.Address, &tls.Config{RootCAs: pool(o.CA), ServerName: "kubernetes"})
 	asking.Wait()

@@ -49,7 +49,7 @@ func Examine(ctx context.Context, jobs []Job) (f Findings, err error) {
 		return f, &MissingError{missing}
 	}
 	for _, o := range f.Others {
-		if found, runs := checks.LeftRunning(o); runs {
+		if found, runs := members.LeftRunning(o); runs {
 			f.Obstacles = append(f.Obstacles, recover.Obstacle{Kind: checks.LostKind, Member: o.Label(), Problem: found.Problem, Fix: found.Fix})
 		}
 	}
