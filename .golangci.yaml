@@ -41,67 +41,167 @@ linters:
         - name: error-naming
         - name: receiver-naming
         - name: unexported-return
-    # Who may import whom: design table "packages". Each rule names what a package
-    # must NOT import of the heavy or layered things.
+    # Who may import whom: the layers of docs/architecture.md from the bottom, and then the heavy libraries.
     depguard:
       rules:
-        engines-know-no-cli:
-          files: ["**/pkg/**", "**/internal/**", "!**/pkg/cmd/**", "!**/internal/cli/**", "!**/test/**"]
-          deny:
-            - pkg: github.com/spf13/cobra
-              desc: flags are parsed below internal/cli
-            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/cmd
-              desc: nothing goes back up the chain
-            - pkg: github.com/kubectl-etcd/kubectl-etcd/internal/cli
-              desc: nothing goes back up the chain
-        commands-share-through-cli:
+        ground:
           list-mode: lax
-          files: ["**/internal/cli/**", "!**/internal/cli/agentcmd/**", "!**/internal/cli/clitest/**", "!$test"]
+          files:
+            - "**/pkg/command/*.go"
+            - "**/pkg/command/rerun/*.go"
+            - "**/pkg/deadline/*.go"
+            - "**/pkg/distro/*.go"
+            - "**/pkg/durable/*.go"
+            - "**/pkg/input/*.go"
+            - "**/pkg/parallel/*.go"
+            - "**/pkg/warning/*.go"
+            - "**/pkg/render/*.go"
+            - "!$test"
           deny:
-            - pkg: github.com/kubectl-etcd/kubectl-etcd/internal/cli/
-              desc: what two groups of commands need belongs in cli, views or an engine
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/
+              desc: imports only go down the layers of docs/architecture.md
           allow:
-            - github.com/kubectl-etcd/kubectl-etcd/internal/cli/views
-        agent-is-backup-in-a-pod:
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/deadline$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/distro$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/durable$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/input$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/parallel$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/warning$
+        data:
           list-mode: lax
-          files: ["**/internal/cli/agentcmd/**", "!$test"]
+          files:
+            - "**/pkg/etcd/*.go"
+            - "**/pkg/etcd/hashes/*.go"
+            - "**/pkg/etcd/lock/*.go"
+            - "**/pkg/registry/*.go"
+            - "**/pkg/segment/*.go"
+            - "**/pkg/snapshot/*.go"
+            - "**/pkg/store/*.go"
+            - "**/pkg/store/gcs/*.go"
+            - "!$test"
           deny:
-            - pkg: github.com/kubectl-etcd/kubectl-etcd/internal/cli/
-              desc: what two groups of commands need belongs in cli, views or an engine
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/
+              desc: imports only go down the layers of docs/architecture.md
           allow:
-            - github.com/kubectl-etcd/kubectl-etcd/internal/cli/views
-            - github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd
-        only-cmd-connects:
-          files: ["**/pkg/**", "**/internal/**", "!**/pkg/cmd/**", "!**/internal/cli/**", "!**/internal/facts/**", "!**/pkg/connect/**", "!**/test/**"]
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/deadline$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/distro$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/durable$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/hashes$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/input$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/parallel$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/registry$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/segment$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/store$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/store/gcs$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/warning$
+        machines:
+          list-mode: lax
+          files: ["**/pkg/discover/*.go", "**/pkg/node/*.go", "**/pkg/node/files/*.go", "**/pkg/relay/*.go", "**/pkg/tunnel/*.go", "!$test"]
+          deny:
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/
+              desc: imports only go down the layers of docs/architecture.md
+            - pkg: go.etcd.io/etcd
+              desc: they know pods and nodes, not etcd's API
+          allow:
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/deadline$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/discover$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/distro$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/durable$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/input$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/node$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/node/files$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/parallel$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/relay$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/store$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/warning$
+        features:
+          list-mode: lax
+          files: ["**/pkg/**", "!**/pkg/cmd/**", "!**/pkg/connect/**", "!**/pkg/health/collect/**", "!$test"]
           deny:
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/connect
               desc: engines get open members, and look for none
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect
+              desc: engines get what was observed
         connect-only-connects:
-          list-mode: lax # what is not denied may be imported
-          files: ["**/pkg/connect/**", "!$test"]
+          list-mode: lax
+          files: ["**/pkg/connect/*.go", "!$test"]
           deny:
-            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/
               desc: what is done with a member is not connect's
-            - pkg: github.com/spf13/pflag
-              desc: flags are parsed below internal/cli
           allow:
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/command
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/discover
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/relay
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel
-        only-render-styles:
-          files: ["**/pkg/**", "**/internal/**", "!**/pkg/cmd/**", "!**/internal/cli/**", "!**/pkg/render/**", "!**/test/**"]
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/deadline$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/discover$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/distro$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/durable$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/hashes$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/input$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/node$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/node/check$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/node/files$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/parallel$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/registry$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/relay$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/segment$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/store$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/store/gcs$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/warning$
+        engines-know-no-commands:
+          list-mode: lax
+          files: ["**/pkg/**", "!**/pkg/cmd/**", "!**/pkg/render/**"]
           deny:
+            - pkg: github.com/spf13/cobra
+              desc: flags are parsed below pkg/cmd
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/cmd
+              desc: nothing goes back up
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/render
+              desc: engines return values
             - pkg: github.com/charmbracelet/lipgloss
               desc: styling is render's
             - pkg: github.com/cheggaaa/pb/v3
               desc: progress is render's
-            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/render
-              desc: engines return values
+        commands-share-through-cli:
+          list-mode: lax
+          files:
+            - "**/pkg/cmd/backup/*.go"
+            - "**/pkg/cmd/cli/*.go"
+            - "**/pkg/cmd/inspect/*.go"
+            - "**/pkg/cmd/maintain/*.go"
+            - "**/pkg/cmd/past/*.go"
+            - "**/pkg/cmd/restore/*.go"
+            - "!$test"
+          deny:
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/cmd
+              desc: what two groups of commands need belongs in cli or an engine
+          allow:
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli$
+        agent-is-backup-in-a-pod:
+          list-mode: lax
+          files: ["**/pkg/cmd/agent/*.go", "!$test"]
+          deny:
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/cmd
+              desc: what two groups of commands need belongs in cli or an engine
+          allow:
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/backup$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli$
         only-restore-has-the-server:
-          files: ["**/pkg/**", "**/internal/**", "!$test", "!**/pkg/restore/**", "!**/pkg/etcd/etcdtest/**"]
+          list-mode: lax
+          files: ["**/pkg/**", "!$test", "!**/pkg/restore/**", "!**/pkg/etcd/etcdtest/**"]
           deny:
             - pkg: go.etcd.io/etcd/server/v3
               desc: in shipped code only restore may import the server
@@ -109,66 +209,42 @@ linters:
               desc: in shipped code only restore may import etcdutl
             - pkg: go.etcd.io/bbolt
               desc: restore writes databases; snapshot reads them, without bbolt
-        etcd-knows-no-kubernetes:
-          files: ["**/pkg/etcd/**", "**/pkg/capture/**", "**/pkg/store/**", "**/pkg/backup/**", "**/pkg/restore/**", "**/pkg/snapshot/**", "**/pkg/render/**", "**/pkg/health/**", "**/pkg/maintain/**", "**/internal/top/**", "!$test"]
+        no-calls-to-kubernetes:
+          list-mode: lax
+          files:
+            - "**/pkg/backup/*.go"
+            - "**/pkg/health/*.go"
+            - "**/pkg/maintain/*.go"
+            - "**/pkg/render/*.go"
+            - "**/pkg/restore/*.go"
+            - "**/pkg/snapshot/*.go"
+            - "**/pkg/store/*.go"
+            - "**/pkg/top/*.go"
+            - "**/pkg/tune/*.go"
+            - "!$test"
           deny:
             - pkg: k8s.io/client-go
               desc: Kubernetes ends at connect
-            - pkg: k8s.io/api/ # with the slash: k8s.io/apimachinery is render's, for -o
-              desc: Kubernetes ends at connect
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel
               desc: etcd takes a Dial func
-        only-health-knows-pods: # its checks judge discover's Pod and APIServer, which are plain data
-          files: ["**/pkg/etcd/**", "**/pkg/capture/**", "**/pkg/store/**", "**/pkg/backup/**", "**/pkg/restore/**", "**/pkg/render/**", "**/pkg/maintain/**", "**/internal/top/**", "!$test"]
-          deny:
-            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/discover
-              desc: etcd takes a Dial func
         durable-knows-only-files:
-          list-mode: lax
-          files: ["**/pkg/durable/**", "!$test"]
-          allow:
-            - github.com/kubectl-etcd/kubectl-etcd/internal/base/partial
-          deny:
-            - pkg: github.com/kubectl-etcd/kubectl-etcd
-              desc: durable makes files for anybody
-            - pkg: go.etcd.io
-              desc: durable knows files, not what is in them
-            - pkg: k8s.io
-              desc: durable knows files, not what is in them
-        snapshot-reads-alone: # so that every package may use it
           list-mode: strict
-          files: ["**/pkg/snapshot/**", "!$test"]
+          files: ["**/pkg/durable/*.go", "!$test"]
           allow:
             - $gostd
-            - go.etcd.io/etcd/api/v3
-            - golang.org/x/sync/errgroup
-            - google.golang.org/protobuf
-            - github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline
-            - github.com/kubectl-etcd/kubectl-etcd/internal/base/warning
-            - github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay
-            - github.com/kubectl-etcd/kubectl-etcd/internal/restore/pages
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/durable
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/segment
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile
-        below-snapshot: # what they import, every user of snapshot imports
-          list-mode: strict
-          files: ["**/internal/base/partial/**", "**/internal/base/pipeline/**", "**/internal/restore/overlay/**", "**/internal/restore/pages/**", "**/pkg/tmpfile/**", "!$test"]
-          allow:
-            - $gostd
-            - golang.org/x/sync/errgroup
             - golang.org/x/sys
-            - github.com/klauspost/compress/s2
-            - github.com/kubectl-etcd/kubectl-etcd/internal/base/partial
-            - github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/durable
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile
         segment-is-pure:
           list-mode: strict
-          files: ["**/pkg/segment/**", "!$test"]
+          files: ["**/pkg/segment/*.go", "!$test"]
           allow:
             - $gostd
             - github.com/klauspost/compress/zstd
+        tune-is-pure: # the measuring is given to it as funcs
+          list-mode: strict
+          files: ["**/pkg/tune/*.go", "!$test"]
+          allow:
+            - $gostd
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd$
         gcs-is-a-driver: # of a bucket; what is in it store knows
           list-mode: strict
           files: ["**/pkg/store/gcs/**", "!$test"]
@@ -190,7 +266,7 @@ linters:
             - pkg: cloud.google.com/go/storage
               desc: gs:// is pkg/store/gcs's
         only-groups-that-are-asked: # the whole clientset is 9 MB of the binary
-          files: ["**/pkg/**", "**/internal/**", "!$test", "!**/test/**"]
+          files: ["**/pkg/**", "!$test", "!**/test/**"]
           deny:
             - pkg: k8s.io/client-go/kubernetes$
               desc: take the group's client, k8s.io/client-go/kubernetes/typed/…
@@ -203,21 +279,7 @@ linters:
             - google.golang.org/protobuf/encoding/protowire
             - k8s.io/apimachinery
             - k8s.io/client-go/kubernetes/scheme
-            - github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml
-        tune-is-pure: # the measuring is given to it as funcs; advice comes of what they say alone
-          list-mode: strict
-          files: ["**/pkg/tune/**", "!$test"]
-          allow:
-            - $gostd
-            - github.com/kubectl-etcd/kubectl-etcd/internal/etcd/quota
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd
-        kubernetes-knows-no-etcd:
-          files: ["**/pkg/discover/**", "**/pkg/tunnel/**", "**/pkg/relay/**", "!$test"]
-          deny:
-            - pkg: go.etcd.io/etcd
-              desc: discover, tunnel and relay know pods, not etcd
-            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/etcd
-              desc: discover, tunnel and relay know pods, not etcd
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/input
   exclusions:
     rules:
       - path: _test\.go

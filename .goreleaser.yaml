@@ -10,43 +10,6 @@ builds:
     # The program is smaller without inlining in these packages, which mostly wait for a server or a person.
     flags:
       - -trimpath
-      - -gcflags=cloud.google.com/...=-l
-      - -gcflags=github.com/Azure/...=-l
-      - -gcflags=github.com/AzureAD/...=-l
-      - -gcflags=github.com/apache/...=-l
-      - -gcflags=github.com/aws/aws-sdk-go-v2/service/...=-l
-      - -gcflags=github.com/goccy/...=-l
-      - -gcflags=github.com/google/gnostic-models/...=-l
-      - -gcflags=go.etcd.io/etcd/server/v3/etcdserver/...=-l
-      - -gcflags=go.opentelemetry.io/...=-l
-      - -gcflags=google.golang.org/api/...=-l
-      - -gcflags=k8s.io/api/...=-l
-      - -gcflags=k8s.io/cli-runtime/...=-l
-      - -gcflags=k8s.io/client-go/...=-l
-      - -gcflags=k8s.io/kube-openapi/...=-l
-      - -gcflags=sigs.k8s.io/kustomize/...=-l
-      - -gcflags=./internal/advice/...=-l
-      - -gcflags=./internal/agent/...=-l
-      - -gcflags=./internal/cli/...=-l
-      - -gcflags=./internal/cluster/...=-l
-      - -gcflags=./internal/distro/...=-l
-      - -gcflags=./internal/facts/...=-l
-      - -gcflags=./internal/maintain/...=-l
-      - -gcflags=./internal/node/...=-l
-      - -gcflags=./internal/recover/...=-l
-      - -gcflags=./internal/rules/...=-l
-      - -gcflags=./internal/tune/...=-l
-      - -gcflags=./internal/undelete/...=-l
-      - -gcflags=./pkg/agent=-l
-      - -gcflags=./pkg/connect=-l
-      - -gcflags=./pkg/discover=-l
-      - -gcflags=./pkg/etcd=-l
-      - -gcflags=./pkg/health=-l
-      - -gcflags=./pkg/maintain=-l
-      - -gcflags=./pkg/recover/...=-l
-      - -gcflags=./pkg/store/...=-l
-      - -gcflags=./pkg/tune=-l
-      - -gcflags=./pkg/undelete=-l
     ldflags: ["-s -w -funcalign=16 -X github.com/kubectl-etcd/kubectl-etcd/pkg/cmd.version={{ .Env.VERSION }} -X github.com/kubectl-etcd/kubectl-etcd/pkg/cmd.relayImage={{ .Env.RELAY_IMAGE }}"]
     goos: [linux, darwin, windows]
     goarch: [amd64, arm64]

@@ -20,9 +20,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/placement"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
 // Options describe the agent's pod and the command that it runs.
@@ -46,7 +44,7 @@ type Options struct {
 	SignKey string
 	// Node ties the pod to one node. If it is empty, any of Nodes will do: by default, any control plane node.
 	Node  string
-	Nodes placement.Nodes
+	Nodes Placement
 
 	// The rest is only for DaemonSet.
 
@@ -63,7 +61,7 @@ type Options struct {
 	// ClusterDNS resolves names through the cluster's DNS, and not the node's. It is for a store that is a Service.
 	ClusterDNS bool
 	// NodeFiles are the paths of the node that are mounted for the flag --node-files in Args.
-	NodeFiles []filebackup.Mount
+	NodeFiles []FileMount
 }
 
 // Paths in the container. Scratch is for encrypted data waiting to be uploaded.
@@ -125,7 +123,7 @@ func Objects(o Options) []runtime.Object {
 			Replicas: &one, RevisionHistoryLimit: &none,
 			Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Strategy: appsv1.DeploymentStrategy{Type: appsv1.RecreateDeploymentStrategyType},
-			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: podSpec(o, backup(o, "backup", "--follow"), flushSeconds)},
+			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: podSpec(o, backupContainer(o, "backup", "--follow"), flushSeconds)},
 		},
 	}}
 }
@@ -146,9 +144,9 @@ func podSpec(o Options, c corev1.Container, grace int64) corev1.PodSpec {
 		Containers:                    []corev1.Container{c},
 		Volumes:                       volumes(o),
 	}
-	nodeprogram.AllowNodeFiles(&pod)
+	node.AllowNodeFiles(&pod)
 	if o.Program != "" {
-		nodeprogram.RunIn(&pod, o.Program)
+		node.RunIn(&pod, o.Program)
 	}
 	return pod
 }
@@ -176,7 +174,7 @@ func container(o Options, name string, command ...string) corev1.Container {
 		},
 	}
 	for i, file := range []string{o.CA, o.Cert, o.Key} {
-		if _, name := placement.Mount(file, NodeEnv); name != "" {
+		if _, name := CertificateMount(file, NodeEnv); name != "" {
 			c.VolumeMounts[i].SubPathExpr, c.Env = name, []corev1.EnvVar{fromField(NodeEnv, "spec.nodeName")}
 		}
 	}
@@ -191,7 +189,7 @@ func fromField(name, field string) corev1.EnvVar {
 	return corev1.EnvVar{Name: name, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: field}}}
 }
 
-func backup(o Options, command ...string) corev1.Container {
+func backupContainer(o Options, command ...string) corev1.Container {
 	c := container(o, "backup", append(command, "--scratch-dir", Scratch)...)
 	if o.Folder != "" {
 		// No propagation: containerd and CRI-O refuse it unless the node's mount is shared or a slave. An agent that
@@ -213,7 +211,7 @@ func backup(o Options, command ...string) corev1.Container {
 // CA's private key in their folder.
 func volumes(o Options) []corev1.Volume {
 	file := func(name, path string) corev1.Volume {
-		host, _ := placement.Mount(path, NodeEnv)
+		host, _ := CertificateMount(path, NodeEnv)
 		return corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{HostPath: host}}
 	}
 	list := []corev1.Volume{

@@ -17,9 +17,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
@@ -182,7 +181,7 @@ func awaitWork[T Report | Proof](ctx context.Context, dial Dial, a Agent, path s
 // watch returns when an agent's work is not worth waiting for any more, and says why.
 func (a Agent) watch(ctx context.Context, dial Dial) error {
 	for began, missed := time.Now(), 0; time.Since(began) < workLimit; {
-		if err := wait.Sleep(ctx, pulse); err != nil {
+		if err := deadline.Sleep(ctx, pulse); err != nil {
 			return err
 		}
 		asking, cancel := context.WithTimeout(ctx, max(pulse, deadline.Timeout(ctx)))

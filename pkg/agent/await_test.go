@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 func TestTheWaitForAProofEnds(t *testing.T) {
@@ -36,7 +36,7 @@ func TestTheWaitForAProofEnds(t *testing.T) {
 				if err == nil && r.URL.Path == agent.ProvePath {
 					at = c.takes
 				}
-				if wait.Sleep(t.Context(), at-time.Since(began)) == nil {
+				if deadline.Sleep(t.Context(), at-time.Since(began)) == nil {
 					_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n{}")
 				}
 			}

@@ -13,8 +13,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -77,7 +76,7 @@ func (in *Installer) firstBackup(ctx context.Context, p *Plan, set *appsv1.Daemo
 		if tries == mostTries || time.Since(since) > writerLimit {
 			return nil, fmt.Errorf("%w: %w", ErrNotReadBack, err)
 		}
-		if wait.Sleep(ctx, pollEvery) != nil {
+		if deadline.Sleep(ctx, pollEvery) != nil {
 			return nil, ctx.Err()
 		}
 	}
@@ -160,7 +159,7 @@ func awaitSegment(ctx context.Context, a *store.Archive, timeline store.Timeline
 		if len(segments) > 0 || time.Now().After(end) {
 			return slices.DeleteFunc(c.Bases, func(b store.Base) bool { return b.Writer != id }), segments, nil
 		}
-		if wait.Sleep(ctx, pollEvery) != nil {
+		if deadline.Sleep(ctx, pollEvery) != nil {
 			return nil, nil, ctx.Err()
 		}
 	}

@@ -13,9 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/waiting"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
 // DefaultPort is where the agents of the main etcd answer, on each node's loopback address.
@@ -55,7 +54,7 @@ func DaemonSet(o Options) *appsv1.DaemonSet {
 		template.Labels["azure.workload.identity/use"] = "true" // Azure's webhook ignores other pods
 	}
 	addWaiting(pod)
-	filebackup.Add(pod, o.NodeFiles)
+	AddFileFlags(pod, o.NodeFiles)
 	if o.StoreCA != "" {
 		addStoreCA(&template, o.StoreCA)
 	}
@@ -78,14 +77,14 @@ const waitingOnNode = "/var/lib/kubectl-etcd-waiting"
 
 func addWaiting(pod *corev1.PodSpec) {
 	host := &corev1.HostPathVolumeSource{Path: waitingOnNode, Type: new(corev1.HostPathDirectoryOrCreate)}
-	pod.Volumes = append(pod.Volumes, corev1.Volume{Name: waiting.Dir, VolumeSource: corev1.VolumeSource{HostPath: host}})
+	pod.Volumes = append(pod.Volumes, corev1.Volume{Name: backup.WaitingDir, VolumeSource: corev1.VolumeSource{HostPath: host}})
 	c := &pod.Containers[0]
-	c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: waiting.Dir, MountPath: path.Join(Scratch, waiting.Dir)})
+	c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: backup.WaitingDir, MountPath: path.Join(Scratch, backup.WaitingDir)})
 }
 
 func daemon(o Options) corev1.Container {
 	port := cmp.Or(o.Port, DefaultPort)
-	c := backup(o, "agent", "run", "--agent-port", strconv.Itoa(port))
+	c := backupContainer(o, "agent", "run", "--agent-port", strconv.Itoa(port))
 	c.Env = []corev1.EnvVar{fromField(NodeEnv, "spec.nodeName"), fromField(PodEnv, "metadata.name")}
 	get := func(path string) corev1.ProbeHandler {
 		return corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Host: loopback, Port: intstr.FromInt(port), Path: path}}
@@ -128,7 +127,7 @@ func addStoreCA(template *corev1.PodTemplateSpec, certificates string) {
 // Folder, EnvFrom, SignKey, Writer, Port, StoreCA, ServiceAccount and Node. Port is 0 for the pod of [Objects].
 func OptionsOf(meta metav1.ObjectMeta, pod corev1.PodSpec) Options {
 	o := Options{
-		Namespace: meta.Namespace, Name: meta.Labels[instanceLabel], Program: nodeprogram.UsedBy(pod),
+		Namespace: meta.Namespace, Name: meta.Labels[instanceLabel], Program: node.ProgramUsedBy(pod),
 		StoreCA: meta.Annotations[caAnnotation], Writer: meta.Annotations[writerAnnotation], ServiceAccount: pod.ServiceAccountName,
 	}
 	o.Port, _ = strconv.Atoi(Flag(pod, "--agent-port"))

@@ -10,20 +10,19 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // filesLimit is how long the agents may take to store their nodes' files: longer than the time between two looks.
 const filesLimit = 90 * time.Second
 
 // summarizeFiles returns what the agents say about their nodes' files; nil if none of them stores any.
-func summarizeFiles(agents []Agent) (summary *filebackup.Summary) {
+func summarizeFiles(agents []Agent) (summary *FilesSummary) {
 	for _, a := range agents {
 		if a.Report == nil || a.Report.NodeFiles == nil {
 			continue
 		}
-		if summary = cmp.Or(summary, &filebackup.Summary{Setting: filebackup.On}); a.Report.NodeFiles.Whole() {
+		if summary = cmp.Or(summary, &FilesSummary{Setting: FilesOn}); a.Report.NodeFiles.Whole() {
 			summary.ExternalCA = a.Report.NodeFiles.ExternalCA && (summary.ExternalCA || len(summary.Stored) == 0)
 			summary.Stored = append(summary.Stored, a.Node)
 			slices.Sort(summary.Stored)
@@ -55,7 +54,7 @@ func (in *Installer) awaitFiles(ctx context.Context, p *Plan, set *appsv1.Daemon
 			return readFilesBack(ctx, p.request, result)
 		}
 		waiting.Store(&missing[0])
-		if wait.Sleep(ctx, pollEvery) != nil {
+		if deadline.Sleep(ctx, pollEvery) != nil {
 			return ctx.Err()
 		}
 	}
@@ -65,7 +64,7 @@ func (in *Installer) awaitFiles(ctx context.Context, p *Plan, set *appsv1.Daemon
 func missingFiles(nodes []string, agents []Agent) (missing []string, final bool) {
 	final = true
 	for _, node := range nodes {
-		var r filebackup.Report
+		var r FilesReport
 		if i := slices.IndexFunc(agents, func(a Agent) bool { return a.Node == node && a.Report != nil && a.Report.NodeFiles != nil }); i >= 0 {
 			r = *agents[i].Report.NodeFiles
 		}
@@ -85,7 +84,7 @@ func readFilesBack(ctx context.Context, r Request, result *Result) error {
 		return nil
 	}
 	decrypt := r.HasKey && !slices.Contains(r.Options.Args, "--node-files-recipient")
-	if err := filebackup.ReadBack(ctx, r.Archive, result.Backup.NodeFiles.Stored, decrypt); err != nil {
+	if err := ReadBackFiles(ctx, r.Archive, result.Backup.NodeFiles.Stored, decrypt); err != nil {
 		result.Missing = append(result.Missing, err.Error())
 	}
 	return ctx.Err()

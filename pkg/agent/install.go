@@ -13,7 +13,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // apiLimit is how long a few requests to the API server may take.

@@ -22,7 +22,6 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -35,7 +34,7 @@ type site struct {
 	t        *testing.T
 	client   *fake.Clientset
 	proof    agent.Proof
-	files    func(node string) *filebackup.Report
+	files    func(node string) *agent.FilesReport
 	copies   atomic.Int32
 	outage   atomic.Bool // the writer can't reach the store
 	noFolder atomic.Bool // the nodes lack the archive's folder
@@ -227,13 +226,13 @@ func TestInstallWaitsForTheNodeFiles(t *testing.T) {
 	s := newSite(t)
 	var asked atomic.Int32
 	problem := ""
-	s.files = func(node string) *filebackup.Report {
+	s.files = func(node string) *agent.FilesReport {
 		if node == "b" && asked.Add(1) < 5 { // it is asked three times before the wait for the files
-			return &filebackup.Report{Waiting: "it is starting"}
+			return &agent.FilesReport{Waiting: "it is starting"}
 		}
-		return &filebackup.Report{Current: true, Problem: map[string]string{"b": problem}[node]}
+		return &agent.FilesReport{Current: true, Problem: map[string]string{"b": problem}[node]}
 	}
-	request := agent.Request{Options: agent.Options{Image: "near", NodeFiles: filebackup.Mounts()}}
+	request := agent.Request{Options: agent.Options{Image: "near", NodeFiles: agent.FileMounts()}}
 	if result, err := s.install(request); err != nil || len(result.Missing) > 0 || !slices.Equal(result.Backup.NodeFiles.Stored, []string{"a", "b"}) {
 		t.Fatalf("%+v, %v", result, err)
 	}

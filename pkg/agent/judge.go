@@ -7,8 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // State says in a word whether a cluster is backed up.
@@ -48,7 +47,7 @@ type Backup struct {
 	Stored *Stored `json:"stored,omitempty"`
 	Proofs Proofs  `json:"proofs,omitzero"`
 	// NodeFiles is nil if nothing is known of the nodes' files.
-	NodeFiles *filebackup.Summary `json:"nodeFiles,omitempty"`
+	NodeFiles *FilesSummary `json:"nodeFiles,omitempty"`
 	// Reasons say why the state is not Good.
 	Reasons []string `json:"reasons,omitempty"`
 	Agents  []Agent  `json:"agents,omitempty"`
@@ -100,7 +99,7 @@ func (b *Backup) judge() {
 		b.State, b.Reasons = Unknown, []string{"the agent on " + r.Node + " is taking over"}
 	case r.Stored == nil:
 		b.State, b.Reasons = Late, []string{cmp.Or(r.Problem, "the first full backup is being taken")}
-	case timely.Behind(r.Stored.Age, r.Flush):
+	case store.WriterBehind(r.Stored.Age, r.Flush):
 		b.State, b.Reasons = Late, []string{cmp.Or(r.Problem, "the agent on "+r.Node+" is catching up")}
 	default:
 		b.State, b.Reasons = Good, slices.Concat(doubts(r), spareProblems(b.Agents), fileProblems(b.Agents))
@@ -164,7 +163,7 @@ func (a Agent) Problem() string {
 
 // doubts returns what is wrong with a writer that keeps up with the changes.
 func doubts(r *Report) (reasons []string) {
-	if r.Base != nil && timely.Default().JudgeAge(r.Base.Age-upload, r.Every).State == timely.Late {
+	if r.Base != nil && store.DefaultLateLimits().JudgeAge(r.Base.Age-upload, r.Every).State == store.BackupLate {
 		reasons = append(reasons, strings.TrimSuffix(fmt.Sprintf("the last full backup is %s old: %s", r.Base.Age.Round(time.Minute), r.Problem), ": "))
 	}
 	if r.GapAge != nil && *r.GapAge < FailureShown {

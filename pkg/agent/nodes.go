@@ -15,11 +15,10 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // nodeLimit is how long a step on a node may take. The longest is to copy the program over a slow connection.
@@ -109,12 +108,12 @@ func (in *Installer) pruneProgram(ctx context.Context, leaving string, spare int
 	}
 	var used []string
 	for _, set := range sets.Items {
-		if file := nodeprogram.UsedBy(set.Spec.Template.Spec); file != "" && set.Namespace+"/"+set.Name != leaving {
+		if file := node.ProgramUsedBy(set.Spec.Template.Spec); file != "" && set.Namespace+"/"+set.Name != leaving {
 			used = append(used, file)
 		}
 	}
 	return in.onNodes(ctx, "", "remove unused copies of the program from", func(ctx context.Context, n Node) error {
-		return nodeprogram.Prune(ctx, n.Shell, used, spare)
+		return node.PrunePrograms(ctx, n.Shell, used, spare)
 	})
 }
 
@@ -123,7 +122,7 @@ func (in *Installer) sayWaiting(text func() string) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var saying sync.WaitGroup
 	saying.Go(func() {
-		for wait.Sleep(ctx, 15*time.Second) == nil {
+		for deadline.Sleep(ctx, 15*time.Second) == nil {
 			in.Notice(text())
 		}
 	})

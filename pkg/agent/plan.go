@@ -9,11 +9,10 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Request says what to install.
@@ -23,7 +22,7 @@ type Request struct {
 	// Program is the file to copy; by default the running one. The copy runs in EtcdImage.
 	Program, EtcdImage string
 	// Load returns the program for the nodes' processors, if it is needed. If it is nil, Program is read.
-	Load func(context.Context) (*nodeprogram.Program, error)
+	Load func(context.Context) (*node.Binary, error)
 	// CopyIfNotPulled copies the program if the nodes can't pull Options.Image.
 	CopyIfNotPulled bool
 	Store           Store
@@ -53,7 +52,7 @@ type Plan struct {
 	// FolderNode gets the only agent, unless all nodes turn out to share the archive's folder.
 	FolderNode string `json:"folderNode,omitempty"`
 	// NodeFiles are the paths from which the agents store their nodes' files.
-	NodeFiles []filebackup.Mount `json:"nodeFiles,omitempty"`
+	NodeFiles []FileMount `json:"nodeFiles,omitempty"`
 	// SignSecret is created, with the signing key. Writer is the public key of the agents, if they sign.
 	SignSecret string `json:"signSecret,omitempty"`
 	Writer     string `json:"writer,omitempty"`
@@ -66,7 +65,7 @@ type Plan struct {
 
 	request   Request
 	installed Installed
-	program   *nodeprogram.Program // nil while the image is used
+	program   *node.Binary // nil while the image is used
 }
 
 var (
@@ -176,7 +175,7 @@ func (p *Plan) useCopy(ctx context.Context) (err error) {
 	if p.request.Load != nil {
 		p.program, err = p.request.Load(ctx)
 	} else {
-		p.program, err = nodeprogram.Finder{}.LoadForPod(ctx, p.request.Program, nil)
+		p.program, err = node.ProgramFinder{}.LoadForPod(ctx, p.request.Program, nil)
 	}
 	if err != nil {
 		return err

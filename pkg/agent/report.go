@@ -2,8 +2,6 @@ package agent
 
 import (
 	"time"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
 )
 
 // The pages of an agent. ReportPath has its Report. A POST to ProvePath runs the proof, and returns its Proof. A POST
@@ -59,7 +57,7 @@ type Report struct {
 	Waiting int    `json:"waiting,omitempty"`
 	Proofs  Proofs `json:"proofs"`
 	// NodeFiles is nil unless the agent stores its node's files.
-	NodeFiles *filebackup.Report `json:"nodeFiles,omitempty"`
+	NodeFiles *FilesReport `json:"nodeFiles,omitempty"`
 }
 
 // Stored is a revision in the archive. Age is how long ago it was still etcd's latest.

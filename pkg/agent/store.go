@@ -14,10 +14,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/handover"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // ErrExpiringKeys means that the caller's credentials for the store are temporary, so the backup would soon stop.
@@ -66,18 +65,18 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 	if err != nil {
 		return s, err
 	}
-	profile, location := handover.Profile(r.Location)
+	profile, location := StoreProfile(r.Location)
 	if profile != "" && s.Credentials == nil {
 		s.Warnings = append(s.Warnings, warning.Advisory("the agents don't get the keys of the profile %s, because they have another login", profile))
 	}
 	s.Location = location.With(login.Env)
-	host := handover.Host(location, login.Env)
-	s.InCluster, err = handover.IsService(ctx, in.Client.CoreV1(), host, r.Options.Namespace)
+	host := StoreHost(location, login.Env)
+	s.InCluster, err = IsService(ctx, in.Client.CoreV1(), host, r.Options.Namespace)
 	if err != nil {
-		s.Warnings = append(s.Warnings, handover.ServiceUnknown(err))
+		s.Warnings = append(s.Warnings, ServiceUnknown(err))
 	}
-	s.Warnings = slices.Concat(s.Warnings, hostWarnings(host, s.InCluster), handover.Warnings(location.Scheme(), login.Env, time.Now()))
-	trust := handover.NewTrust([]byte(r.Options.StoreCA), caFiles(location, login)...)
+	s.Warnings = slices.Concat(s.Warnings, hostWarnings(host, s.InCluster), LoginWarnings(location.Scheme(), login.Env, time.Now()))
+	trust := NewTrust([]byte(r.Options.StoreCA), caFiles(location, login)...)
 	bucket, err := store.OpenBucketWith(ctx, location.Text(), false, store.Access{CA: trust.All(), Env: login.Env})
 	if err != nil && r.Options.ServiceAccount == "" && (!r.Untried || !errors.Is(err, store.ErrNoKeys)) { // the nodes may have a login
 		return s, err
@@ -120,7 +119,7 @@ func (in *Installer) login(ctx context.Context, r StoreRequest, s *Store) (login
 		login, err = ownLogin(ctx, r)
 		s.Credentials = login.Env
 	}
-	if end := handover.TokenEnd(login.Env); err == nil && r.Location.Scheme() == "azblob" && !end.IsZero() && time.Until(end) < 24*time.Hour {
+	if end := TokenEnd(login.Env); err == nil && r.Location.Scheme() == "azblob" && !end.IsZero() && time.Until(end) < 24*time.Hour {
 		err = fmt.Errorf("%w: the SAS token ends at %s", ErrExpiringKeys, end.UTC().Format(time.RFC3339))
 	}
 	return login, err
@@ -148,8 +147,8 @@ func caFiles(location store.Location, login store.Login) [][]byte {
 }
 
 // trustUntried sets s.CA for a store whose certificate was not seen.
-func (s *Store) trustUntried(trust *handover.Trust) {
-	if handover.Server(s.Location).Scheme != "https" {
+func (s *Store) trustUntried(trust *Trust) {
+	if StoreServer(s.Location).Scheme != "https" {
 		return
 	}
 	named, leftOut := trust.Named()
@@ -187,7 +186,7 @@ func newSecret(o Options, env map[string]string) *corev1.Secret {
 
 // InCluster reports whether a store's host is known to be a Service, for a pod in a namespace that has these variables.
 func InCluster(ctx context.Context, client coreclient.ServicesGetter, location store.Location, namespace string, env map[string]string) bool {
-	found, _ := handover.IsService(ctx, client, handover.Host(location, env), namespace)
+	found, _ := IsService(ctx, client, StoreHost(location, env), namespace)
 	return found
 }
 

@@ -11,9 +11,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // stopLimit is how long agents may take to upload their last changes and end.
@@ -53,9 +53,9 @@ func (in *Installer) PlanRemoval(i Installed) Removal {
 		r.Objects = append(r.Objects, "secret/"+i.SignKey.Name)
 	}
 	if i.copied() {
-		r.Program = nodeprogram.Home
-		if strings.HasPrefix(i.Options().Program, nodeprogram.MinikubeHome) {
-			r.Program = nodeprogram.MinikubeHome
+		r.Program = node.ProgramHome
+		if strings.HasPrefix(i.Options().Program, node.MinikubeHome) {
+			r.Program = node.MinikubeHome
 		}
 	}
 	for _, n := range in.Nodes {
@@ -106,7 +106,7 @@ func (in *Installer) awaitEnd(ctx context.Context, i Installed) error {
 		if err == nil && !slices.ContainsFunc(pods.Items, in.onReadyNode) {
 			return nil
 		}
-		if wait.Sleep(ctx, pollEvery) != nil {
+		if deadline.Sleep(ctx, pollEvery) != nil {
 			return context.Cause(ctx)
 		}
 	}

@@ -4,11 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // ArchiveOptions configures TakeBase, Follow and Measure.
@@ -62,7 +61,7 @@ type Notice struct {
 	Idle      *segment.Progress
 	Timeline  *TimelineNotice
 	Start     *StartNotice
-	Capture   *capture.Event
+	Capture   *CaptureEvent
 	Progress  *Event // of a base that is being taken
 	Warning   warning.Warning
 	Err       error // from the store or from a base; it will be retried

@@ -7,13 +7,12 @@ import (
 	"io"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const callTimeout = 5 * time.Second
@@ -66,19 +65,19 @@ func (b *base) tryMember(ctx context.Context, a *attempt, notice **BaseNotice) (
 		return nil, fmt.Errorf("%w, so its snapshot can go only into a file", err)
 	}
 	if b.needsWitness && !a.confirmed {
-		return nil, fmt.Errorf("%w, and no other member confirms its data", capture.ErrDisagree)
+		return nil, fmt.Errorf("%w, and no other member confirms its data", ErrDisagree)
 	}
 	// Ask the member that streams: another one may be ahead of it, and the base would lack the
 	// difference.
-	head, _, err := capture.Head(ctx, []etcd.Source{a.candidate.Source}, a.options.Timeout)
+	head, _, err := Head(ctx, []etcd.Source{a.candidate.Source}, a.options.Timeout)
 	if err != nil {
 		return nil, fmt.Errorf("read through the member: %w", err)
 	}
 	if head < b.atLeast {
-		return nil, fmt.Errorf("%w: it is at revision %d, and %d is in the archive", capture.ErrFork, head, b.atLeast)
+		return nil, fmt.Errorf("%w: it is at revision %d, and %d is in the archive", ErrFork, head, b.atLeast)
 	}
 	mark := store.Mark{Revision: head, Time: b.options.Now().UTC().Truncate(time.Millisecond), Writer: b.writer}
-	file, err := tmpfile.NewScratch(b.options.ScratchDir)
+	file, err := durable.NewScratch(b.options.ScratchDir)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errStore, err)
 	}

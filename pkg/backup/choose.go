@@ -8,10 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 )
 
 // maxLag is how many raft entries a member may be behind the others and still be preferred. A
@@ -132,11 +130,11 @@ func sameCluster(candidates []candidate) error {
 	for i, c := range candidates {
 		for _, before := range candidates[:i] {
 			if before.status.MemberID == c.status.MemberID && before.Node != "" && c.Node != "" && before.Node != c.Node {
-				return &split.TwinsError{First: before.Name, Second: c.Name}
+				return &etcd.TwinsError{First: before.Name, Second: c.Name}
 			}
 		}
 		if first := candidates[0]; c.status.ClusterID != first.status.ClusterID {
-			return fmt.Errorf("%w: %s to %s, %s to %s", split.ErrApart, first.Name, first.status.ClusterID, c.Name, c.status.ClusterID)
+			return fmt.Errorf("%w: %s to %s, %s to %s", etcd.ErrApart, first.Name, first.status.ClusterID, c.Name, c.status.ClusterID)
 		}
 	}
 	return nil
@@ -169,11 +167,11 @@ func rank(candidates []candidate) {
 	highest := highestIndex(candidates)
 	slices.SortFunc(candidates, func(a, b candidate) int {
 		return cmp.Or(
-			order.FalseFirst(a.corrupt(), b.corrupt()),
-			order.FalseFirst(a.leaderless(), b.leaderless()),
+			parallel.FalseFirst(a.corrupt(), b.corrupt()),
+			parallel.FalseFirst(a.leaderless(), b.leaderless()),
 			cmp.Compare(b.disputedRevision(), a.disputedRevision()),
-			order.FalseFirst(a.behind(highest), b.behind(highest)),
-			order.FalseFirst(a.leads(), b.leads()),
+			parallel.FalseFirst(a.behind(highest), b.behind(highest)),
+			parallel.FalseFirst(a.leads(), b.leads()),
 			cmp.Compare(a.status.DBSize, b.status.DBSize),
 			strings.Compare(a.Name, b.Name),
 		)

@@ -8,12 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // A cluster that is restored on other machines has the UID of its original, so both write to one archive. This file
@@ -51,11 +49,11 @@ func (s *session) pick(ctx context.Context, tips []*tip, current *tip) (*tip, er
 				s.reason = nil // it was about the timeline that this one replaces
 			}
 			return p, nil
-		case errors.Is(err, capture.ErrCompacted), errors.Is(err, capture.ErrFarBehind):
+		case errors.Is(err, ErrCompacted), errors.Is(err, ErrFarBehind):
 			if p == current || copies[p.timeline.ID] || s.since(current.point.Time) < stillWrites {
 				likely = append(likely, p)
 			}
-		case !errors.Is(err, capture.ErrFork):
+		case !errors.Is(err, ErrFork):
 			return nil, err
 		}
 	}
@@ -73,19 +71,19 @@ func (s *session) mayContinue(p *tip, tips []*tip, copies map[store.TimelineID]b
 		})
 }
 
-// continues returns nil if etcd has the history that ends at a point. Errors are those of capture.Follow.
-func (s *session) continues(ctx context.Context, at capture.Point) error {
+// continues returns nil if etcd has the history that ends at a point. Errors are those of Capture.
+func (s *session) continues(ctx context.Context, at Point) error {
 	ctx, cancel := context.WithTimeout(ctx, putTimeout)
 	defer cancel()
-	head, _, err := capture.Head(ctx, s.options.Sources, deadline.Scale(ctx, callTimeout))
+	head, _, err := Head(ctx, s.options.Sources, deadline.Scale(ctx, callTimeout))
 	if err != nil {
 		return err
 	}
 	if s.raised(at, head) {
-		return capture.ErrFork
+		return ErrFork
 	}
-	options := capture.Options{Sources: s.options.Sources, Every: 200 * time.Millisecond, Timeout: deadline.Scale(ctx, callTimeout)}
-	if err := capture.Follow(ctx, at, options, func(segment.Record) error { return io.EOF }); !errors.Is(err, io.EOF) {
+	options := CaptureOptions{Sources: s.options.Sources, Every: 200 * time.Millisecond, Timeout: deadline.Scale(ctx, callTimeout)}
+	if err := Capture(ctx, at, options, func(segment.Record) error { return io.EOF }); !errors.Is(err, io.EOF) {
 		return err
 	}
 	return nil
@@ -93,7 +91,7 @@ func (s *session) continues(ctx context.Context, at capture.Point) error {
 
 // raised reports whether etcd is further beyond a point than writes could have brought it, as after a restore with
 // --bump-revision.
-func (s *session) raised(was capture.Point, head segment.Revision) bool {
+func (s *session) raised(was Point, head segment.Revision) bool {
 	const maxRate = 60_000 // revisions in a second: more than in etcd's own benchmark
 	return float64(head-was.Revision) > maxRate*(s.since(was.Time).Seconds()+60)
 }
@@ -110,7 +108,7 @@ func (s *session) awaitParent(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 3*s.options.Flush)
 	defer cancel()
 	for end := s.parent.point.Time; s.since(end) < 2*s.options.Flush && !end.After(s.document.Opened); {
-		if wait.Sleep(ctx, s.options.Flush/2) != nil {
+		if deadline.Sleep(ctx, s.options.Flush/2) != nil {
 			return
 		}
 		if c, err := s.options.Archive.Contents(ctx, s.parent.timeline); err == nil {

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -31,12 +30,12 @@ func TestBasesGoOnFromAConfirmedMember(t *testing.T) {
 	if err := s.locate(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	s.captureEvent(capture.Event{Disagree: true})
+	s.captureEvent(CaptureEvent{Disagree: true})
 	if notice, err := s.base().take(t.Context()); err != nil || notice.Doubtful || notice.Info.Member == sources[odd].Name {
 		t.Errorf("with all members: %+v, %v", notice, err)
 	}
 	s.options.Sources = sources[odd : odd+1]
-	if _, err := s.base().take(t.Context()); !errors.Is(err, capture.ErrDisagree) {
+	if _, err := s.base().take(t.Context()); !errors.Is(err, ErrDisagree) {
 		t.Errorf("with only the odd one: %v", err)
 	}
 }

@@ -6,9 +6,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/agefile"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -29,7 +28,7 @@ func saveEncrypted(ctx context.Context, a *attempt, target *durable.File) (*Repo
 	defer file.Close() //nolint:errcheck // only read
 	plain, err := written.Open(file, report.Size)
 	if err == nil {
-		err = pipeline.Copy(ctx, plain, io.Discard) // the next step leaves out the free pages
+		err = parallel.Copy(ctx, plain, io.Discard) // the next step leaves out the free pages
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: read it back: %w", ErrWrite, err)
@@ -44,8 +43,8 @@ func saveEncrypted(ctx context.Context, a *attempt, target *durable.File) (*Repo
 
 // streamEncrypted is stream to w, encrypted for Options.Recipients. bind gets the context of the writes that follow. A
 // snapshot that fails gets no end, so age refuses it too.
-func (a *attempt) streamEncrypted(ctx context.Context, w io.Writer, bind func(context.Context)) (*Report, *agefile.Writer, error) {
-	encrypted, err := agefile.NewWriter(w, a.options.Recipients)
+func (a *attempt) streamEncrypted(ctx context.Context, w io.Writer, bind func(context.Context)) (*Report, *AgeWriter, error) {
+	encrypted, err := NewAgeWriter(w, a.options.Recipients)
 	if err != nil {
 		return nil, nil, &finalError{fmt.Errorf("%w: %w", store.ErrKeys, err)}
 	}

@@ -26,7 +26,6 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -432,7 +431,7 @@ func TestDifferentClusters(t *testing.T) {
 	sources := append(sourcesOf(one), sourcesOf(two)...)
 	sources[1].Name = "etcd-b"
 	_, err := backup.SaveFile(timeout(t), sources, backup.Options{Path: filepath.Join(t.TempDir(), "s.db")})
-	if !errors.Is(err, split.ErrApart) {
+	if !errors.Is(err, etcd.ErrApart) {
 		t.Errorf("SaveFile = %v", err)
 	}
 	report, err := backup.SaveFile(timeout(t), sources, backup.Options{Path: filepath.Join(t.TempDir(), "s.db"), From: "etcd-b"})

@@ -10,16 +10,13 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/waiting"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // ErrBaseNeeded means that the changes can't continue from the end of the archive, and
@@ -55,7 +52,7 @@ func TakeBase(ctx context.Context, options ArchiveOptions) (*BaseNotice, error) 
 // captured. It continues where the archive ends if the cluster still has the same history there;
 // otherwise it opens a new timeline. What the store doesn't take stays in ScratchDir for the next writer.
 //
-// Errors are ErrSpoolFull, ErrBaseNeeded, store.ErrOtherCluster, capture.ErrEventsWithheld, and any error
+// Errors are ErrSpoolFull, ErrBaseNeeded, store.ErrOtherCluster, ErrEventsWithheld, and any error
 // before the first change.
 func Follow(ctx context.Context, options ArchiveOptions) error {
 	s := newSession(options)
@@ -86,7 +83,7 @@ func (s *session) locateAgain(ctx context.Context, first bool) error {
 			return err
 		}
 		s.notify(Notice{Err: err})
-		if err := wait.Sleep(ctx, maxRetry); err != nil {
+		if err := deadline.Sleep(ctx, maxRetry); err != nil {
 			return err
 		}
 	}
@@ -114,7 +111,7 @@ type session struct {
 	restarts int // of the capture
 
 	tip      *tip
-	point    capture.Point // where the changes continue
+	point    Point // where the changes continue
 	timeline store.TimelineID
 	document store.Timeline // of timeline
 	state    state
@@ -122,12 +119,12 @@ type session struct {
 	company  atomic.Pointer[company]
 	up       *uploader
 
-	inherited []*waiting.File // between locate and follow
+	inherited []*WaitingFile // between locate and follow
 }
 
 func newSession(options ArchiveOptions) *session {
 	options = options.withDefaults()
-	tmpfile.Sweep(options.ScratchDir, options.Now())
+	durable.SweepTemp(options.ScratchDir, options.Now())
 	options.OnNotice = oneAtATime(options.OnNotice)
 	return &session{options: options, writer: segment.WriterID(options.Random()), started: options.Now().Truncate(time.Millisecond)}
 }
@@ -144,7 +141,7 @@ func oneAtATime(notify func(Notice)) func(Notice) {
 
 // canRestart reports whether the capture can start again after err, with a new base.
 func (s *session) canRestart(err error) bool {
-	for _, one := range []error{capture.ErrFork, capture.ErrCompacted, capture.ErrFarBehind, segment.ErrTooLarge} {
+	for _, one := range []error{ErrFork, ErrCompacted, ErrFarBehind, segment.ErrTooLarge} {
 		if errors.Is(err, one) {
 			return s.options.Every > 0
 		}
@@ -189,7 +186,7 @@ func (s *session) follow(ctx context.Context) error {
 			last.UTC().Format(time.RFC3339))})
 	}
 	s.notify(Notice{Start: &StartNotice{Timeline: s.timeline, Revision: s.tip.stored.Revision, Until: s.tip.stored.Time, LastBase: s.tip.lastBase}})
-	spool := &spool{dir: s.options.ScratchDir, max: s.options.SpoolMax, folder: waiting.In(s.options.ScratchDir, s.options.Archive), warn: s.warn}
+	spool := &spool{dir: s.options.ScratchDir, max: s.options.SpoolMax, folder: WaitingIn(s.options.ScratchDir, s.options.Archive), warn: s.warn}
 	if s.up != nil && s.up.writer != s.writer { // the last segment may exist under both IDs: see uploader.put
 		s.writer = segment.WriterID(s.options.Random())
 	}
@@ -222,7 +219,7 @@ func (s *session) work(ctx context.Context, rec *recorder) error {
 	take := s.identity.guard(rec.take)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
-		return capture.Follow(ctx, s.point, capture.Options{
+		return Capture(ctx, s.point, CaptureOptions{
 			Sources: s.options.Sources, Every: s.options.Flush, Timeout: deadline.Scale(ctx, callTimeout), Hashes: true,
 			OnEvent: s.captureEvent, Now: s.options.Now,
 		}, take)
@@ -236,7 +233,7 @@ func (s *session) work(ctx context.Context, rec *recorder) error {
 	return group.Wait()
 }
 
-func (s *session) captureEvent(e capture.Event) {
+func (s *session) captureEvent(e CaptureEvent) {
 	if e.Disagree {
 		s.disagree.Store(true)
 	}
@@ -246,7 +243,7 @@ func (s *session) captureEvent(e capture.Event) {
 // flush completes segments that are due, and notes when nothing has changed.
 func (s *session) flush(ctx context.Context, rec *recorder) error {
 	var noted time.Time
-	for wait.Sleep(ctx, max(s.options.Flush/40, 10*time.Millisecond)) == nil {
+	for deadline.Sleep(ctx, max(s.options.Flush/40, 10*time.Millisecond)) == nil {
 		if err := rec.due(false); err != nil {
 			return err
 		}

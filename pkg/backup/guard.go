@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // guard ends an attempt that would fill the member's quota, or whose member sends nothing any more.
@@ -60,7 +60,7 @@ func (a *attempt) newGuard(ctx context.Context, meter *meter) *guard {
 func (g *guard) watch(ctx context.Context) error {
 	poller := &poller{attempt: g.attempt}
 	defer poller.close()
-	for wait.Sleep(ctx, g.attempt.options.PollEvery) == nil {
+	for deadline.Sleep(ctx, g.attempt.options.PollEvery) == nil {
 		if quiet := g.meter.silence(); quiet > g.attempt.options.StallAfter {
 			return fmt.Errorf("%w: no data for %s", ErrStalled, quiet.Round(time.Second))
 		}

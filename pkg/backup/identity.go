@@ -15,14 +15,13 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // The key of the namespace kube-system is the API server's --etcd-prefix, followed by systemKey.
@@ -109,7 +108,7 @@ func (id identity) replacedBy(c segment.Change) bool {
 func (id identity) guard(take func(segment.Record) error) func(segment.Record) error {
 	return func(r segment.Record) error {
 		if c, ok := r.(segment.Change); ok && id.replacedBy(c) {
-			return fmt.Errorf("%w: revision %d creates a new namespace kube-system", capture.ErrFork, c.Revision)
+			return fmt.Errorf("%w: revision %d creates a new namespace kube-system", ErrFork, c.Revision)
 		}
 		return take(r)
 	}

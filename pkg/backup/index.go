@@ -3,14 +3,14 @@ package backup
 import (
 	"context"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // index adds the keys of an uploaded segment to the index.
-func (u *uploader) index(ctx context.Context, timeline store.TimelineID, keys keyindex.Part) {
+func (u *uploader) index(ctx context.Context, timeline store.TimelineID, keys segment.IndexPart) {
 	if u.indexer == nil {
 		u.indexer = u.archive.NewIndexer(timeline, u.identity)
 	}

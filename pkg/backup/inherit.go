@@ -8,13 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/waiting"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // A writer that ends while the store is away leaves its waiting changes in the scratch folder. This file lets the next one
@@ -37,7 +35,7 @@ func UploadWaiting(ctx context.Context, options ArchiveOptions) error {
 		defer cancel()
 		return admit(ctx, options.Archive, func(store.Identity) error { return nil })
 	})
-	err := waiting.In(options.ScratchDir, options.Archive).Claim(ctx, warn, func(file *waiting.File) error {
+	err := WaitingIn(options.ScratchDir, options.Archive).Claim(ctx, warn, func(file *WaitingFile) error {
 		ctx, cancel := context.WithTimeout(ctx, putTimeout)
 		defer cancel()
 		err := admitted()
@@ -58,7 +56,7 @@ func UploadWaiting(ctx context.Context, options ArchiveOptions) error {
 	return nil
 }
 
-func putInherited(ctx context.Context, a *store.Archive, file *waiting.File) error {
+func putInherited(ctx context.Context, a *store.Archive, file *WaitingFile) error {
 	e := file.Envelope
 	err := a.PutSegment(ctx, store.TimelineID(e.Timeline), e, file.Body())
 	if errors.Is(err, store.ErrExists) { // as in uploader.put
@@ -68,7 +66,7 @@ func putInherited(ctx context.Context, a *store.Archive, file *waiting.File) err
 	return err
 }
 
-func inheritedNotice(file *waiting.File, stillWaiting int) Notice {
+func inheritedNotice(file *WaitingFile, stillWaiting int) Notice {
 	e := file.Envelope
 	return Notice{Inherited: &SegmentNotice{Summary: e.Summary, Writer: e.Writer, Bytes: e.Body.Size, Waiting: stillWaiting}}
 }
@@ -86,7 +84,7 @@ func (s *session) warn(w warning.Warning) { s.notify(Notice{Warning: w}) }
 // upload: the store may still refuse it.
 func (s *session) inherit(ctx context.Context) error {
 	s.disinherit()
-	return waiting.In(s.options.ScratchDir, s.options.Archive).Claim(ctx, s.warn, func(file *waiting.File) error {
+	return WaitingIn(s.options.ScratchDir, s.options.Archive).Claim(ctx, s.warn, func(file *WaitingFile) error {
 		s.inherited = append(s.inherited, file)
 		return nil
 	})
@@ -102,7 +100,7 @@ func (s *session) disinherit() {
 
 // inheritLater uploads what a writer leaves that still ran when this one began.
 func (s *session) inheritLater(ctx context.Context) error {
-	for wait.Sleep(ctx, inheritEvery) == nil {
+	for deadline.Sleep(ctx, inheritEvery) == nil {
 		if !s.up.busy() {
 			s.uploadWaiting(ctx)
 		}
@@ -111,12 +109,12 @@ func (s *session) inheritLater(ctx context.Context) error {
 }
 
 // extend moves the tip to the end of the files that continue it. They are sorted.
-func (p *tip) extend(files []*waiting.File) {
+func (p *tip) extend(files []*WaitingFile) {
 	for _, file := range files {
 		e := file.Envelope
 		next := p.point.Revision + 1
 		if e.Timeline == string(p.timeline.ID) && e.Summary.First <= next && next <= e.Summary.Last {
-			p.point = capture.Point{Revision: e.Summary.Last, Change: e.Summary.LastChange, Time: e.Summary.LastTime, Cluster: etcd.ID(e.Identity.Cluster)}
+			p.point = Point{Revision: e.Summary.Last, Change: e.Summary.LastChange, Time: e.Summary.LastTime, Cluster: etcd.ID(e.Identity.Cluster)}
 			p.before = segment.Digest{} // a digest covers the signature, which is made at the upload
 		}
 	}

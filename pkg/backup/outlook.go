@@ -11,9 +11,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -49,7 +47,7 @@ func Measure(ctx context.Context, options ArchiveOptions, sample time.Duration) 
 	o := options.withDefaults()
 	out := &Outlook{Sampled: sample, WorstLoss: o.Flush}
 	before, err := readsDuring(ctx, o, func(ctx context.Context) error {
-		_ = wait.Sleep(ctx, outlookReads)
+		_ = deadline.Sleep(ctx, outlookReads)
 		return ctx.Err()
 	})
 	if err != nil {
@@ -79,10 +77,10 @@ func readsDuring(ctx context.Context, o ArchiveOptions, do func(context.Context)
 	reading.Go(func() {
 		for stop.Err() == nil {
 			began := time.Now()
-			if _, _, err := capture.Head(stop, o.Sources[:1], deadline.Scale(ctx, callTimeout)); err == nil {
+			if _, _, err := Head(stop, o.Sources[:1], deadline.Scale(ctx, callTimeout)); err == nil {
 				took = append(took, time.Since(began))
 			}
-			_ = wait.Sleep(stop, 10*time.Millisecond)
+			_ = deadline.Sleep(stop, 10*time.Millisecond)
 		}
 	})
 	err := do(ctx)
@@ -127,7 +125,7 @@ func (c *counter) Write(p []byte) (int, error) {
 // changes follows etcd for the sample duration, and returns how many bytes were written.
 func (out *Outlook) changes(ctx context.Context, o ArchiveOptions, sample time.Duration) (written int64, err error) {
 	asked := o.Now()
-	head, _, err := capture.Head(ctx, o.Sources, deadline.Scale(ctx, callTimeout))
+	head, _, err := Head(ctx, o.Sources, deadline.Scale(ctx, callTimeout))
 	if err != nil {
 		return 0, fmt.Errorf("read through etcd: %w", err)
 	}
@@ -136,7 +134,7 @@ func (out *Outlook) changes(ctx context.Context, o ArchiveOptions, sample time.D
 	revisions, events := 0, 0
 	until, cancel := context.WithTimeout(ctx, sample)
 	defer cancel()
-	err = capture.Follow(until, capture.Point{Revision: head, Time: asked}, capture.Options{Sources: o.Sources, Every: o.Flush}, func(r segment.Record) error {
+	err = Capture(until, Point{Revision: head, Time: asked}, CaptureOptions{Sources: o.Sources, Every: o.Flush}, func(r segment.Record) error {
 		if c, ok := r.(segment.Change); ok {
 			revisions, events = revisions+1, events+len(c.Events)
 			for _, e := range c.Events {

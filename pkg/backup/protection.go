@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/protection"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -19,5 +18,5 @@ func admit(ctx context.Context, a *store.Archive, owns func(store.Identity) erro
 		return err
 	}
 	own := slices.DeleteFunc(bases, func(b store.Base) bool { return owns(b.Info.Identity) != nil })
-	return protection.Admit(own, a.Encrypts(), a.Signs())
+	return store.AdmitWriter(own, a.Encrypts(), a.Signs())
 }

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -18,7 +17,7 @@ const maxSegment = 16 << 20
 type sealedBody struct {
 	file    *spoolFile
 	summary segment.Summary
-	keys    keyindex.Part
+	keys    segment.IndexPart
 }
 
 // recorder writes records into the bodies of segments.
@@ -44,7 +43,7 @@ type openBody struct {
 	sealed  io.WriteCloser
 	encoder *segment.Encoder
 	since   time.Time
-	keys    keyindex.Part
+	keys    segment.IndexPart
 }
 
 // take writes the next record. The errors segment.ErrTooLarge and ErrSpoolFull are final.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // takeBase takes the next base. If the store has no room for it, it calls AfterBase to delete what no rule keeps even

@@ -8,10 +8,9 @@ import (
 	"io"
 	"sync"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/waiting"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // ErrSpoolFull means that the store accepted nothing for so long that the changes waiting for it
@@ -22,7 +21,7 @@ var ErrSpoolFull = errors.New("too many changes wait to be uploaded")
 // folder, and outlive the process. Others are encrypted with a key in memory, and end with it.
 type spool struct {
 	dir    string
-	folder *waiting.Folder // may be nil
+	folder *WaitingFolder // may be nil
 	max    int64
 	warn   func(warning.Warning)
 	warned sync.Once
@@ -65,8 +64,8 @@ func (s *spool) notKept(err error) {
 // spoolFile is the body of one segment. It is in either named or scratch.
 type spoolFile struct {
 	spool   *spool
-	named   *waiting.File
-	scratch *tmpfile.Scratch
+	named   *WaitingFile
+	scratch *durable.Scratch
 	size    int64
 	sum     hash.Hash
 }
@@ -81,7 +80,7 @@ func (s *spool) create() (*spoolFile, error) {
 		}
 		s.notKept(err)
 	}
-	f.scratch, err = tmpfile.NewScratch(s.dir)
+	f.scratch, err = durable.NewScratch(s.dir)
 	if err != nil {
 		return nil, fmt.Errorf("make a spool file: %w", err)
 	}

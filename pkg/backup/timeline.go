@@ -5,10 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // locate finds where the changes continue, and opens a new timeline if they can't.
@@ -39,11 +38,11 @@ func (s *session) locate(ctx context.Context) error {
 		}
 	}
 	s.began = s.options.Now()
-	head, cluster, err := capture.Head(ctx, s.options.Sources, deadline.Scale(ctx, callTimeout))
+	head, cluster, err := Head(ctx, s.options.Sources, deadline.Scale(ctx, callTimeout))
 	if err != nil {
 		return fmt.Errorf("read through etcd: %w", err)
 	}
-	fresh := capture.Point{Revision: head, Cluster: cluster, Time: s.began}
+	fresh := Point{Revision: head, Cluster: cluster, Time: s.began}
 	forked, err := s.stillForked(ctx)
 	if err != nil {
 		return err
@@ -60,7 +59,7 @@ func (s *session) locate(ctx context.Context) error {
 		return s.openTimeline(ctx, store.Fork, fmt.Sprintf("etcd is at revision %d, and had been at %d", head, was.Revision))
 	case s.raised(was, head):
 		return s.openTimeline(ctx, store.Fork, fmt.Sprintf("etcd's revision was raised from %d to %d", was.Revision, head))
-	case s.reason != nil, head-was.Revision > capture.MaxBehind, was.Change.IsZero():
+	case s.reason != nil, head-was.Revision > MaxBehind, was.Change.IsZero():
 		if s.options.Every <= 0 {
 			return fmt.Errorf("%w: etcd is at revision %d, and the archive ends at %d", ErrBaseNeeded, head, was.Revision)
 		}
@@ -77,7 +76,7 @@ func (s *session) locate(ctx context.Context) error {
 // stillForked reports whether the fork that ended the last capture holds for the tip. It doesn't if a recovery was given
 // up since, and the old etcd is back. The reason is then forgotten.
 func (s *session) stillForked(ctx context.Context) (bool, error) {
-	if !errors.Is(s.reason, capture.ErrFork) {
+	if !errors.Is(s.reason, ErrFork) {
 		return false, nil
 	}
 	ofTip, was := s.timeline == s.tip.timeline.ID, s.tip.point
@@ -88,9 +87,9 @@ func (s *session) stillForked(ctx context.Context) (bool, error) {
 	case err == nil:
 		s.reason = nil
 		return false, nil
-	case errors.Is(err, capture.ErrFork):
+	case errors.Is(err, ErrFork):
 		return true, nil
-	case errors.Is(err, capture.ErrCompacted), errors.Is(err, capture.ErrFarBehind):
+	case errors.Is(err, ErrCompacted), errors.Is(err, ErrFarBehind):
 		return ofTip, nil // otherwise the next base decides
 	default:
 		return false, err
@@ -122,7 +121,7 @@ func (s *session) openTimeline(ctx context.Context, reason store.Reason, detail 
 func (s *session) canUse(spare *tip) bool {
 	head := s.point.Revision
 	return spare.timeline.Identity.Segment().Cluster == s.identity.Cluster &&
-		(len(spare.contents.Segments) == 0 || spare.contents.Highest(head) <= head && !errors.Is(s.reason, capture.ErrFork))
+		(len(spare.contents.Segments) == 0 || spare.contents.Highest(head) <= head && !errors.Is(s.reason, ErrFork))
 }
 
 func (s *session) newTimeline(ctx context.Context, reason store.Reason, detail string) (store.TimelineID, error) {

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -26,9 +25,9 @@ func TestTimelineWithoutBaseAfterAnotherRestore(t *testing.T) {
 		"the writer was restarted": {1, 1600, nil, true},
 		"another cluster ID":       {2, 1600, nil, false},
 		"a lower revision":         {1, 1010, nil, false},
-		"other events":             {1, 1600, capture.ErrFork, false},
+		"other events":             {1, 1600, ErrFork, false},
 	} {
-		s := &session{identity: identity{Identity: segment.Identity{Cluster: test.cluster}}, point: capture.Point{Revision: test.head}, reason: test.reason}
+		s := &session{identity: identity{Identity: segment.Identity{Cluster: test.cluster}}, point: Point{Revision: test.head}, reason: test.reason}
 		if got := s.canUse(spare); got != test.want {
 			t.Errorf("%s: the timeline is used again: %t", name, got)
 		}
@@ -62,7 +61,7 @@ func TestNoForkAfterARecoveryThatGaveUp(t *testing.T) {
 			s.identity.Cluster++
 			must(s.openTimeline(t.Context(), store.Fork, "it is recovered"))
 		}
-		s.reason = capture.ErrFork
+		s.reason = ErrFork
 		must(s.locate(t.Context()))
 		if s.timeline != old.Timeline || s.state != decided {
 			t.Errorf("opened %t: it writes to %s in state %d, want %s", opened, s.timeline, s.state, old.Timeline)

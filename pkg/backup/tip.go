@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/protection"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -18,8 +16,8 @@ import (
 type tip struct {
 	timeline store.Timeline // its ID is empty if there is none
 	contents *store.Contents
-	point    capture.Point  // the last captured revision; Revision is 0 if there is none
-	stored   capture.Point  // like point, but without the inherited segments, which the store doesn't have yet
+	point    Point          // the last captured revision; Revision is 0 if there is none
+	stored   Point          // like point, but without the inherited segments, which the store doesn't have yet
 	before   segment.Digest // digest of the newest segment's envelope; zero if there is none
 	lastBase time.Time      // by its writer's clock
 	// spare is a timeline that was opened to continue this one and has no base yet.
@@ -64,7 +62,7 @@ func findTip(ctx context.Context, a *store.Archive, identity identity, pick pick
 		}
 	}
 	best.unusable, best.all = unusable, all
-	if a.Encrypts() && best.point.Revision > 0 && !protection.Encrypted(best.contents.Bases) {
+	if a.Encrypts() && best.point.Revision > 0 && !store.HasEncrypted(best.contents.Bases) {
 		best.lastBase = time.Time{} // what it adds is protected only from an encrypted base on
 	}
 	if own := a.Own(); own.Origin().Proven && best.point.Revision > 0 {
@@ -163,7 +161,7 @@ func tipIn(ctx context.Context, a *store.Archive, contents *store.Contents) (*ti
 	for _, b := range contents.Bases {
 		if b.Info.Last >= p.point.Revision {
 			p.lastBase = b.Time
-			p.point = capture.Point{Revision: b.Info.Last, Change: b.Info.LastChange, Time: b.Time, Cluster: etcd.ID(b.Info.Identity.Segment().Cluster)}
+			p.point = Point{Revision: b.Info.Last, Change: b.Info.LastChange, Time: b.Time, Cluster: etcd.ID(b.Info.Identity.Segment().Cluster)}
 		}
 	}
 	latest, at := contents.Latest()
@@ -178,7 +176,7 @@ func tipIn(ctx context.Context, a *store.Archive, contents *store.Contents) (*ti
 		if err != nil {
 			return nil, err
 		}
-		p.point = capture.Point{Revision: s.Last, Change: e.Summary.LastChange, Time: e.Summary.LastTime, Cluster: etcd.ID(e.Identity.Cluster)}
+		p.point = Point{Revision: s.Last, Change: e.Summary.LastChange, Time: e.Summary.LastTime, Cluster: etcd.ID(e.Identity.Cluster)}
 		p.before = e.Digest()
 	}
 	if p.point.Revision == latest && at.After(p.point.Time) {

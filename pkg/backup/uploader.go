@@ -9,8 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/waiting"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -35,7 +34,7 @@ type uploader struct {
 	timeline  store.TimelineID // empty until decide is called
 	before    segment.Digest   // digest of the last segment's envelope
 	last      segment.Revision // last revision that was uploaded
-	inherited []*waiting.File  // of earlier writers; they go first, into their own timelines
+	inherited []*WaitingFile   // of earlier writers; they go first, into their own timelines
 	queue     []sealedBody
 	changed   chan struct{} // signals a change of queue or timeline
 }
@@ -81,7 +80,7 @@ func (u *uploader) envelope(b sealedBody, t store.TimelineID) *segment.Envelope 
 }
 
 // inherit queues the files of earlier writers. They count towards the spool's limit, so restarts can't fill the disk.
-func (u *uploader) inherit(files []*waiting.File, s *spool) {
+func (u *uploader) inherit(files []*WaitingFile, s *spool) {
 	u.inherited, u.spool = files, s
 	for _, file := range files {
 		s.used += file.Envelope.Body.Size
@@ -214,7 +213,7 @@ func retry(ctx context.Context, failed func(error), try func(context.Context) er
 			return ctx.Err()
 		}
 		failed(err)
-		if err := wait.Sleep(ctx, pause); err != nil {
+		if err := deadline.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}

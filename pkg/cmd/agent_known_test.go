@@ -16,9 +16,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/agent/filebackup"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
@@ -117,17 +116,17 @@ func TestCommandsKnowTheNodeFiles(t *testing.T) {
 	etcd.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "hash"}
 	for _, test := range []struct {
 		arg                 string
-		files               *filebackup.Report
+		files               *agent.FilesReport
 		status, health, fix string
 		exit                int // of agent status
 	}{
 		{"--every=30m", nil, "rebuild: not from this backup: it lacks", "warning", "agent install --store-node-files", 0},
 		{"--node-files=false", nil, "rebuild: not from this backup: it is set", "info", "", 0},
 		{"--no-encryption", nil, "rebuild: not from this backup: it is set", "info", "", 0},
-		{"--node-files=true", &filebackup.Report{Waiting: "it is starting"}, "rebuild: not known", "ok", "", 0},
-		{"--node-files=true", &filebackup.Report{Age: new(time.Hour), Current: true}, "rebuild: keys and manifests are stored for node0", "ok", "", 0},
-		{"--node-files=true", &filebackup.Report{Age: new(time.Hour), Current: true, ExternalCA: true}, "rebuild: not from this backup alone", "info", "", 0},
-		{"--node-files=true", &filebackup.Report{Problem: "/etc/enc/a is missing", Unmounted: &filebackup.Mount{Path: "/etc/enc"}}, "/etc/enc/a", "warning", "--node-files-folder /etc/enc", 3},
+		{"--node-files=true", &agent.FilesReport{Waiting: "it is starting"}, "rebuild: not known", "ok", "", 0},
+		{"--node-files=true", &agent.FilesReport{Age: new(time.Hour), Current: true}, "rebuild: keys and manifests are stored for node0", "ok", "", 0},
+		{"--node-files=true", &agent.FilesReport{Age: new(time.Hour), Current: true, ExternalCA: true}, "rebuild: not from this backup alone", "info", "", 0},
+		{"--node-files=true", &agent.FilesReport{Problem: "/etc/enc/a is missing", Unmounted: &agent.FileMount{Path: "/etc/enc"}}, "/etc/enc/a", "warning", "--node-files-folder /etc/enc", 3},
 	} {
 		pod := agentPod(reporter.Listener.Addr().(*net.TCPAddr).Port)
 		args := pod.Spec.Containers[0].Args

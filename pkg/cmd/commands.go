@@ -3,22 +3,20 @@ package cmd
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/agentcmd"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/backupcmd"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/help"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/inspectcmd"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/maintaincmd"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/pastcmd"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/restorecmd"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/topcmd"
+	agentcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/agent"
+	backupcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	inspectcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/inspect"
+	maintaincmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/maintain"
+	pastcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/past"
+	restorecmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/restore"
 )
 
 // newRootCommand builds all commands.
 func newRootCommand(s *cli.Session) *cobra.Command {
 	s.Version, s.ReleaseImage = readBuild().Version, relayImage
 	root := cli.NewRoot(s,
-		inspectcmd.NewStatusCommand(s), inspectcmd.NewHealthCommand(s), inspectcmd.NewTuneCommand(s), inspectcmd.NewRolloutCommand(s), topcmd.NewTopCommand(s),
+		inspectcmd.NewStatusCommand(s), inspectcmd.NewHealthCommand(s), inspectcmd.NewTuneCommand(s), inspectcmd.NewRolloutCommand(s), inspectcmd.NewTopCommand(s),
 		pastcmd.NewAtCommand(s), pastcmd.NewUndeleteCommand(s), pastcmd.NewRevertCommand(s), pastcmd.NewHistoryCommand(s), pastcmd.NewDiffCommand(s),
 		backupcmd.NewBackupCommand(s), backupcmd.NewBackupsCommand(s), backupcmd.NewTailCommand(s), backupcmd.NewVerifyCommand(s), backupcmd.NewPruneCommand(s), backupcmd.NewIndexCommand(s), backupcmd.NewKeygenCommand(s),
 		agentcmd.NewAgentCommand(s), agentcmd.NewRelayCommand(s),
@@ -30,7 +28,7 @@ func newRootCommand(s *cli.Session) *cobra.Command {
 		newTopic(s, "recovery-by-hand", "Recover from a lost quorum, step by step"),
 		newTopic(s, "events-etcd", "Move Events to a second etcd, with kubeadm"),
 	)
-	help.Install(s, root)
+	cli.InstallHelp(s, root)
 	addCompletions(s, root)
 	return root
 }

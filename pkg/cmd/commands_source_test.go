@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
@@ -58,7 +58,7 @@ func TestNothingStandsBehindACommand(t *testing.T) {
 	count := 0
 	for _, files := range packages {
 		commands := map[string]bool{} // variables and functions that are commands, or texts that end with one
-		for _, file := range slices.Concat(packages[filepath.FromSlash("../../internal/cli")], files) {
+		for _, file := range slices.Concat(packages[filepath.FromSlash("../../pkg/cmd/cli")], files) {
 			ast.Inspect(file, func(node ast.Node) bool {
 				switch node := node.(type) {
 				case *ast.ValueSpec:

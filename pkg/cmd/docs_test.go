@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/docs"
 )
 
@@ -105,7 +105,7 @@ func TestWrongCommandsAreFound(t *testing.T) {
 		"go test ./pkg/no-such-package":                         "no such file",
 		"go test ./pkg/cmd -bench NoSuchOne":                    "no benchmark",
 		"go test ./pkg/cmd -run TestNoSuchTest":                 "no test",
-		"go test ./internal/cli/inspectcmd -run Views -update":  "",
+		"go test ./pkg/cmd/inspect -run Views -update":          "",
 		"go test ./pkg/health -run TestDocument -upset":         "no flag",
 		"go run ./test/bench -only no-such-measurement":         "does not know",
 		"go run ./test/bench -only snapshot -mib 300 -rounds 5": "",
@@ -204,7 +204,7 @@ func checkGo(args []string) error {
 	if at < 0 {
 		return fmt.Errorf("no package is named")
 	}
-	source, err := sourceOf(filepath.Join(repository, args[at]))
+	source, err := sourceOf(filepath.Join(repository, strings.TrimSuffix(args[at], "/...")))
 	if err != nil {
 		return err
 	}

@@ -12,13 +12,12 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -63,7 +62,7 @@ func TestHintsOfCauses(t *testing.T) {
 	_, signer := store.ReadSigner(gzipped)
 	_, noList := maintain.FindMember(etcd.Overview{}, "a")
 	_, sameName := maintain.FindMember(overviewOf(etcd.Member{ID: 1, Name: "a"}, etcd.Member{ID: 2, Name: "a"}), "a")
-	node := &remote.Node{}
+	node := &recover.Remote{}
 	node.Member = "a"
 	for _, test := range []struct {
 		err  error
@@ -76,7 +75,7 @@ func TestHintsOfCauses(t *testing.T) {
 		{signer, cli.ExitError, "keygen --signing"},
 		{noList, cli.ExitError, "which members are down"},
 		{sameName, cli.ExitError, "which ID"},
-		{remote.Check([]*remote.Node{node}, []string{"a"}), cli.ExitError, "to keep that node"},
+		{recover.CheckNodes([]*recover.Remote{node}, []string{"a"}), cli.ExitError, "to keep that node"},
 		{restore.CheckBaseSpace(store.Base{Info: store.Info{Size: 1 << 62}}, t.TempDir()), cli.ExitError, "--scratch-dir DIR"},
 		{restore.CheckFree("base of revision 1", 1<<62, t.TempDir()), cli.ExitError, "--out-dir DIR"},
 		{errors.Join(recover.ErrRefused, restore.ErrNoScratchSpace), cli.ExitGivenUp, "remove the cause"},

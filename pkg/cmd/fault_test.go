@@ -11,45 +11,33 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/protection"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/split"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/unpack"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/planning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/top"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/bringback"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/capture"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/hashes"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/top"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
@@ -58,9 +46,9 @@ import (
 var sentinels = map[string]error{
 	"backup.ErrQuota": backup.ErrQuota, "backup.ErrStalled": backup.ErrStalled, "backup.ErrNoMember": backup.ErrNoMember, "backup.ErrWrite": backup.ErrWrite,
 	"backup.ErrBaseNeeded": backup.ErrBaseNeeded, "backup.ErrSpoolFull": backup.ErrSpoolFull,
-	"backup.ErrAuthority": backup.ErrAuthority, "split.ErrApart": split.ErrApart,
-	"capture.ErrFork": capture.ErrFork, "capture.ErrCompacted": capture.ErrCompacted, "capture.ErrFarBehind": capture.ErrFarBehind,
-	"capture.ErrEventsWithheld": capture.ErrEventsWithheld, "capture.ErrDisagree": capture.ErrDisagree,
+	"backup.ErrAuthority": backup.ErrAuthority, "etcd.ErrApart": etcd.ErrApart,
+	"backup.ErrFork": backup.ErrFork, "backup.ErrCompacted": backup.ErrCompacted, "backup.ErrFarBehind": backup.ErrFarBehind,
+	"backup.ErrEventsWithheld": backup.ErrEventsWithheld, "backup.ErrDisagree": backup.ErrDisagree,
 	"connect.ErrSearch": connect.ErrSearch, "connect.ErrNeedsCertificate": connect.ErrNeedsCertificate, "connect.ErrNodeCertificates": connect.ErrNodeCertificates,
 	"connect.ErrNeedsRoot": connect.ErrNeedsRoot, "connect.ErrNodeFiles": connect.ErrNodeFiles, "connect.ErrHelperImage": connect.ErrHelperImage,
 	"connect.ErrNeedsPods": connect.ErrNeedsPods, "connect.ErrPodless": connect.ErrPodless,
@@ -73,8 +61,8 @@ var sentinels = map[string]error{
 	"undelete.ErrTerminating": undelete.ErrTerminating, "undelete.ErrOtherCluster": undelete.ErrOtherCluster, "undelete.ErrGone": undelete.ErrGone, "undelete.ErrCollector": undelete.ErrCollector,
 	"recover.ErrUnsupported": recover.ErrUnsupported, "recover.ErrOther": recover.ErrOther, "recover.ErrQuorum": recover.ErrQuorum,
 	"recover.ErrRefused": recover.ErrRefused, "recover.ErrReturned": recover.ErrReturned, "recover.ErrLate": recover.ErrLate, "recover.ErrUndone": recover.ErrUndone,
-	"recover.ErrPartial": recover.ErrPartial, "remote.ErrNoData": remote.ErrNoData, "checks.ErrNoData": checks.ErrNoData,
-	"recover.ErrNoOldData": recover.ErrNoOldData, "remote.ErrCorrupt": remote.ErrCorrupt, "remote.ErrNodes": remote.ErrNodes, "remote.ErrUnknown": remote.ErrUnknown,
+	"recover.ErrPartial": recover.ErrPartial, "recover.ErrNoData": recover.ErrNoData, "check.ErrNoData": nodecheck.ErrNoData,
+	"recover.ErrNoOldData": recover.ErrNoOldData, "recover.ErrCorrupt": recover.ErrCorrupt, "recover.ErrNodes": recover.ErrNodes, "recover.ErrUnknown": recover.ErrUnknown,
 	"registry.ErrEncrypted": registry.ErrEncrypted, "registry.ErrDamaged": registry.ErrDamaged,
 	"registry.ErrUnknownFormat": registry.ErrUnknownFormat,
 	"registry.ErrNoKeys":        registry.ErrNoKeys, "etcd.ErrTooLarge": etcd.ErrTooLarge,
@@ -96,58 +84,59 @@ var sentinels = map[string]error{
 	"agent.ErrHelm": agent.ErrHelm, "agent.ErrNoNode": agent.ErrNoNode, "agent.ErrExpiringKeys": agent.ErrExpiringKeys,
 	"agent.ErrFolderNode": agent.ErrFolderNode, "agent.ErrNotStarted": agent.ErrNotStarted, "agent.ErrNotReadBack": agent.ErrNotReadBack,
 	"recover.ErrAlone": recover.ErrAlone, "recover.ErrNotAllBack": recover.ErrNotAllBack, "recover.ErrKubelet": recover.ErrKubelet, "recover.ErrNotReady": recover.ErrNotReady,
-	"remote.ErrNotLost": remote.ErrNotLost, "maintain.ErrSameName": maintain.ErrSameName, "maintain.ErrNoList": maintain.ErrNoList,
+	"recover.ErrNotLost": recover.ErrNotLost, "maintain.ErrSameName": maintain.ErrSameName, "maintain.ErrNoList": maintain.ErrNoList,
 	"registry.ErrKMS": registry.ErrKMS, "snapshot.ErrGzip": snapshot.ErrGzip, "restore.ErrNoScratchSpace": restore.ErrNoScratchSpace, "restore.ErrAfterLatest": restore.ErrAfterLatest,
 	"store.ErrIdentity": store.ErrIdentity, "store.ErrTrustedWriter": store.ErrTrustedWriter, "store.ErrSigner": store.ErrSigner,
 	"source.ErrNoTimes": source.ErrNoTimes, "source.ErrNoChanges": source.ErrNoChanges, "source.ErrNoScratch": source.ErrNoScratch,
-	"source.ErrSigned": source.ErrSigned, "protection.ErrNotSigning": protection.ErrNotSigning,
-	"protection.ErrNotEncrypting": protection.ErrNotEncrypting,
-	"source.ErrNoSigner":          source.ErrNoSigner, "source.ErrNoLocation": source.ErrNoLocation, "planning.ErrGivenUp": planning.ErrGivenUp,
-	"wait.ErrSilent": wait.ErrSilent, "nodeprogram.ErrBuild": nodeprogram.ErrBuild, "nodeprogram.ErrDynamic": nodeprogram.ErrDynamic,
+	"source.ErrSigned": source.ErrSigned, "store.ErrNotSigning": store.ErrNotSigning,
+	"store.ErrNotEncrypting": store.ErrNotEncrypting,
+	"source.ErrNoSigner":     source.ErrNoSigner, "source.ErrNoLocation": source.ErrNoLocation, "recover.ErrGivenUp": recover.ErrGivenUp,
+	"deadline.ErrSilent": deadline.ErrSilent, "node.ErrBuild": node.ErrBuild, "node.ErrDynamic": node.ErrDynamic,
 	"cli.ErrLive": cli.ErrLive, "cli.ErrNoVoter": cli.ErrNoVoter, "cli.ErrCancelled": cli.ErrCancelled,
-	"native.ErrElsewhere": native.ErrElsewhere, "native.ErrOtherDistro": native.ErrOtherDistro,
-	"dial.ErrOwnMachine": dial.ErrOwnMachine, "dial.ErrPagesElsewhere": dial.ErrPagesElsewhere,
-	"unpack.ErrTooLarge": unpack.ErrTooLarge, "unpack.ErrEncrypted": unpack.ErrEncrypted, "restore.ErrDatabase": restore.ErrDatabase,
-	"unpack.ErrLineEnds": unpack.ErrLineEnds, "unpack.ErrRecoded": unpack.ErrRecoded,
-	"etcd.ErrProxy": etcd.ErrProxy, "etcd.ErrOutvoted": etcd.ErrOutvoted, "bringback.ErrMayBeCopy": bringback.ErrMayBeCopy,
+	"source.ErrElsewhere": source.ErrElsewhere, "source.ErrOtherDistro": source.ErrOtherDistro,
+	"deadline.ErrOwnMachine": deadline.ErrOwnMachine, "deadline.ErrPagesElsewhere": deadline.ErrPagesElsewhere,
+	"snapshot.ErrTooLarge": snapshot.ErrTooLarge, "snapshot.ErrEncrypted": snapshot.ErrEncrypted, "restore.ErrDatabase": restore.ErrDatabase,
+	"snapshot.ErrLineEnds": snapshot.ErrLineEnds, "snapshot.ErrRecoded": snapshot.ErrRecoded,
+	"etcd.ErrProxy": etcd.ErrProxy, "etcd.ErrOutvoted": etcd.ErrOutvoted, "undelete.ErrMayBeCopy": undelete.ErrMayBeCopy,
 	"input.ErrTooLarge": input.ErrTooLarge, "etcd.ErrNeedsTLS": etcd.ErrNeedsTLS, "etcd.ErrNoTLS": etcd.ErrNoTLS,
-	"accident.ErrTooMuch":   accident.ErrTooMuch,
+	"undelete.ErrTooMuch":   undelete.ErrTooMuch,
 	"recover.ErrOnlyMember": recover.ErrOnlyMember,
 	"rollout.ErrSingle":     rollout.ErrSingle, "rollout.ErrNoSpare": rollout.ErrNoSpare, "rollout.ErrUnhealthy": rollout.ErrUnhealthy, "rollout.ErrValue": rollout.ErrValue,
 	"rollout.ErrNoWrite": rollout.ErrNoWrite, "rollout.ErrNodes": rollout.ErrNodes, "rollout.ErrManifest": rollout.ErrManifest, "rollout.ErrRolledBack": rollout.ErrRolledBack, "rollout.ErrUnreached": rollout.ErrUnreached,
-	"lock.ErrHeld": lock.ErrHeld, "lock.ErrLost": lock.ErrLost, "safeyaml.ErrAliases": safeyaml.ErrAliases,
+	"lock.ErrHeld": lock.ErrHeld, "lock.ErrLost": lock.ErrLost, "input.ErrAliases": input.ErrAliases,
 	"top.ErrSlow":     top.ErrSlow,
 	"past.ErrSilent":  past.ErrSilent,
 	"tune.ErrNoStart": tune.ErrNoStart, "hashes.ErrUnconfirmed": hashes.ErrUnconfirmed,
 	"tunnel.ErrForbidden": tunnel.ErrForbidden, "tunnel.ErrKubelet": tunnel.ErrKubelet, "tunnel.ErrRefused": tunnel.ErrRefused,
-	"recording.ErrNotRecording": recording.ErrNotRecording, "recording.ErrDamaged": recording.ErrDamaged, "recording.ErrNewer": recording.ErrNewer,
-	"recording.ErrTooLarge": recording.ErrTooLarge, "dial.ErrSlowCtl": dial.ErrSlowCtl, "machines.ErrEncrypted": machines.ErrEncrypted,
+	"health.ErrNotRecording": health.ErrNotRecording, "health.ErrDamagedRecording": health.ErrDamagedRecording,
+	"health.ErrNewerRecording": health.ErrNewerRecording,
+	"health.ErrLargeRecording": health.ErrLargeRecording, "deadline.ErrSlowCtl": deadline.ErrSlowCtl, "recover.ErrEncryptedNodes": recover.ErrEncryptedNodes,
 	"tunnel.ErrDropped": tunnel.ErrDropped, "tunnel.ErrUnreachable": tunnel.ErrUnreachable,
 }
 
 // within lists the sentinels that another package of ours always turns into something else: into
 // a note, a row, or an error of its own.
 var within = map[string]bool{
-	"capture.ErrFork": true, "capture.ErrCompacted": true, "capture.ErrFarBehind": true, // a base is taken
+	"backup.ErrFork": true, "backup.ErrCompacted": true, "backup.ErrFarBehind": true, // a base is taken
 	"etcd.ErrNoPage": true, "tune.ErrNoStart": true, // reported as not measured
-	"dial.ErrOwnMachine": true, "dial.ErrPagesElsewhere": true, "dial.ErrSlowCtl": true, // so are these
+	"deadline.ErrOwnMachine": true, "deadline.ErrPagesElsewhere": true, "deadline.ErrSlowCtl": true, // so are these
 	"relay.ErrTarget": true, "relay.ErrClosed": true, // internal to the two ends of a relay
-	"planning.ErrGivenUp": true,                                // recover adds its own hint
+	"recover.ErrGivenUp":  true,                                // recover adds its own hint
 	"source.ErrNoSigner":  true,                                // so does index
-	"native.ErrElsewhere": true, "native.ErrOtherDistro": true, // each caller has its own hint
-	"top.ErrSlow":           true, // and top
-	"relay.ErrLate":         true, // the reason in an ErrNotStarted
-	"snapshot.ErrOutside":   true, // looked for elsewhere
-	"etcd.ErrTooLarge":      true, // a smaller transaction
-	"segment.ErrTimeBack":   true, // another segment is begun
-	"undelete.ErrCollector": true, // a note
-	"machines.ErrEncrypted": true, // a warning
-	"cli.ErrCancelled":      true, // the user's own answer needs no hint
+	"source.ErrElsewhere": true, "source.ErrOtherDistro": true, // each caller has its own hint
+	"top.ErrSlow":               true, // and top
+	"relay.ErrLate":             true, // the reason in an ErrNotStarted
+	"snapshot.ErrOutside":       true, // looked for elsewhere
+	"etcd.ErrTooLarge":          true, // a smaller transaction
+	"segment.ErrTimeBack":       true, // another segment is begun
+	"undelete.ErrCollector":     true, // a note
+	"recover.ErrEncryptedNodes": true, // a warning
+	"cli.ErrCancelled":          true, // the user's own answer needs no hint
 
-	"bringback.ErrMayBeCopy": true, "hashes.ErrUnconfirmed": true, // undelete and revert add their own hints
+	"undelete.ErrMayBeCopy": true, "hashes.ErrUnconfirmed": true, // undelete and revert add their own hints
 
 	// health --replay adds its own hints.
-	"recording.ErrNotRecording": true, "recording.ErrDamaged": true, "recording.ErrNewer": true, "recording.ErrTooLarge": true,
+	"health.ErrNotRecording": true, "health.ErrDamagedRecording": true, "health.ErrNewerRecording": true, "health.ErrLargeRecording": true,
 }
 
 // Whatever goes wrong, a hint gives the next step.
@@ -197,19 +186,17 @@ func TestHintForAPrivilegedPod(t *testing.T) {
 // goFiles are the sources of the product, without tests and their helpers.
 func goFiles(t *testing.T) (files []string) {
 	t.Helper()
-	for _, dir := range []string{"..", "../../internal"} {
-		err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-			if err == nil && d.Name() == "clitest" {
-				return fs.SkipDir
-			}
-			if err == nil && !d.IsDir() && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
-				files = append(files, path)
-			}
-			return err
-		})
-		if err != nil {
-			t.Fatal(err)
+	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.Name() == "clitest" {
+			return fs.SkipDir
 		}
+		if err == nil && !d.IsDir() && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
+			files = append(files, path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 	return files
 }

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/clock"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
@@ -28,7 +28,7 @@ func newLateSite(t *testing.T) lateSite {
 
 func (s lateSite) run(ago time.Duration, line string, exit int, says ...string) {
 	s.t.Helper()
-	code, out, errOut := upkeep(clock.Shift(s.t.Context(), -ago), strings.ReplaceAll(line, "@", s.archive), nil)
+	code, out, errOut := upkeep(deadline.ShiftClock(s.t.Context(), -ago), strings.ReplaceAll(line, "@", s.archive), nil)
 	if code != exit || slices.ContainsFunc(says, func(text string) bool { return !strings.Contains(out, text) }) {
 		s.t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", line, code, exit, says, errOut, out)
 	}

@@ -1,4 +1,4 @@
-// Package cmd puts the program together from the commands below internal/cli, and has those about the program itself:
+// Package cmd puts the program together from the commands below pkg/cmd/cli, and has those about the program itself:
 // version, options and completion.
 package cmd
 
@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 )
 
 // Main runs one command line and returns its exit code.

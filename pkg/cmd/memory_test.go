@@ -5,7 +5,7 @@ import (
 	"testing"
 	"weak"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 )
 
 // A program may call Main many times.

@@ -5,8 +5,7 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/help"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -28,14 +27,14 @@ func newOptionsCommand(s *cli.Session) *cobra.Command {
 			if s.Format.Structured() {
 				return s.Format.Print(s.Out, listOptions(own, access, kube))
 			}
-			screen := help.Screen(s, s.Out)
+			screen := cli.HelpScreen(s, s.Out)
 			screen.Line(render.Cell{Text: "These flags go after the command: " + cli.CommandName + " status --context NAME"})
-			help.WriteSection(screen, help.SharedTitle, own)
-			help.WriteSection(screen, help.ConnectTitle, access)
+			cli.WriteSection(screen, cli.SharedTitle, own)
+			cli.WriteSection(screen, cli.ConnectTitle, access)
 			screen.Line()
-			help.WriteNames(screen, "kubectl's own flags, as in kubectl options", kube)
-			help.WriteModes(screen, help.ConnectModes(access))
-			help.WriteExitCodes(screen)
+			cli.WriteNames(screen, "kubectl's own flags, as in kubectl options", kube)
+			cli.WriteModes(screen, cli.ConnectModes(access))
+			cli.WriteExitCodes(screen)
 			return screen.Flush()
 		},
 	}

@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/commandtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -18,7 +18,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
 )
 
 // printed are the commands that are shown to be pasted, with a value in them that comes from
@@ -156,7 +155,7 @@ func overviewOf(members ...etcd.Member) (overview etcd.Overview) {
 	return overview
 }
 
-func commandsOf(steps []runbook.Step) (commands []string) {
+func commandsOf(steps []command.Step) (commands []string) {
 	for _, step := range steps {
 		commands = append(commands, step.Commands...)
 	}

@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // allCommands returns each command by what a user types for it, once for each alias.
@@ -72,7 +72,7 @@ func TestPromisedExitCodes(t *testing.T) {
 			add(t.Context(), name, fmt.Errorf("do it: %w", err))
 		}
 	}
-	add(t.Context(), "remote.ErrProgram", remote.ErrProgram) // sentinels lacks it, because it is declared in internal
+	add(t.Context(), "recover.ErrProgram", recover.ErrProgram) // sentinels lacks it, because it is declared in internal
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
 	add(interrupted, "interrupted", interrupted.Err())

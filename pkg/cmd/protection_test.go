@@ -15,9 +15,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyfile"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -48,11 +47,11 @@ func newGuarded(t *testing.T) *guarded {
 	g.want(cli.ExitOK, "", "keygen -f @/key")
 	identities, err := store.ReadIdentities([]string{g.dir + "/key"}, nil)
 	g.must(err)
-	signer := keyfile.Signers(identities, store.ArchiveID{Name: "a", Etcd: "main"})[0]
+	signer := store.Signers(identities, store.ArchiveID{Name: "a", Etcd: "main"})[0]
 	block, err := ssh.MarshalPrivateKey(signer, "")
 	g.must(err)
 	g.must(os.WriteFile(g.dir+"/signer", pem.EncodeToMemory(block), 0o600))
-	g.recipient, g.writer = "--recipient "+keyfile.Recipients(identities)[0], store.WriterText(keyfile.Public(signer))
+	g.recipient, g.writer = "--recipient "+store.KeyFileRecipients(identities)[0], store.WriterText(store.PublicSigningKey(signer))
 	return g
 }
 
@@ -165,7 +164,7 @@ func TestKeyFileKnowsTheWriter(t *testing.T) {
 	g.want(cli.ExitOK, "nothing to prune", "prune --keep-last 1 --archive @/archive")
 
 	// With the comment, it doesn't help to replace everything.
-	g.must(keyfile.Append(g.dir+"/key", keyfile.Archive{Location: g.dir + "/archive", ID: store.ArchiveID{Name: "a", Etcd: "main"}, Writer: g.writer}))
+	g.must(store.AppendToKeyFile(g.dir+"/key", store.KeyFileArchive{Location: g.dir + "/archive", ID: store.ArchiveID{Name: "a", Etcd: "main"}, Writer: g.writer}))
 	g.must(os.RemoveAll(g.dir + "/archive"))
 	g.backup("other", "FORGED", g.recipient)
 	g.must(os.Rename(g.dir+"/other", g.dir+"/archive"))

@@ -9,9 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/help"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 )
 
 const referenceFile = "../../docs/commands.md"
@@ -38,12 +37,12 @@ func TestReference(t *testing.T) {
 func reference(s *cli.Session, root *cobra.Command) string {
 	var b strings.Builder
 	status, _, _ := root.Find([]string{"status"})
-	_, target := help.FlagsOf(status)
+	_, target := cli.FlagsOf(status)
 	b.WriteString("# Commands\n\nGenerated from `kubectl etcd help COMMAND`. When something is wrong, see [Emergencies](emergency.md).\n")
 	fence(&b, "Exit codes", cli.ExitCodesHelp)
-	fence(&b, help.SharedTitle, root.PersistentFlags().FlagUsagesWrapped(100))
-	fence(&b, help.ConnectTitle, target.FlagUsagesWrapped(100))
-	listModes(&b, help.ConnectModes(target))
+	fence(&b, cli.SharedTitle, root.PersistentFlags().FlagUsagesWrapped(100))
+	fence(&b, cli.ConnectTitle, target.FlagUsagesWrapped(100))
+	listModes(&b, cli.ConnectModes(target))
 	describeAll(&b, s, root)
 	return b.String()
 }
@@ -58,20 +57,20 @@ func describeAll(b *strings.Builder, s *cli.Session, c *cobra.Command) {
 			about = child.Short + "."
 		}
 		fmt.Fprintf(b, "\n## %s\n\n%s.\n", child.CommandPath(), child.Short)
-		if child.HasAvailableSubCommands() && !help.TakesArguments(child) {
+		if child.HasAvailableSubCommands() && !cli.TakesArguments(child) {
 			describeAll(b, s, child)
 			continue
 		}
 		if about != child.Short+"." {
 			fmt.Fprintf(b, "\n%s\n", about)
 		}
-		own, _ := help.FlagsOf(child)
-		text := help.UsageLine(child) + "\n"
+		own, _ := cli.FlagsOf(child)
+		text := cli.UsageLine(child) + "\n"
 		if flags := own.FlagUsagesWrapped(100); flags != "" {
 			text += "\n" + flags
 		}
 		fence(b, "", text)
-		listModes(b, help.Modes(s.Modes(child), own))
+		listModes(b, cli.HelpModes(s.Modes(child), own))
 		fence(b, "", strings.TrimRight(child.Example, "\n")+"\n")
 		describeAll(b, s, child)
 	}
@@ -79,7 +78,7 @@ func describeAll(b *strings.Builder, s *cli.Session, c *cobra.Command) {
 
 func listModes(b *strings.Builder, lines []string) {
 	if len(lines) > 0 {
-		fmt.Fprintf(b, "\n%s:\n\n- %s\n", help.ModesTitle, strings.Join(lines, "\n- "))
+		fmt.Fprintf(b, "\n%s:\n\n- %s\n", cli.ModesTitle, strings.Join(lines, "\n- "))
 	}
 }
 

@@ -9,12 +9,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
@@ -41,7 +40,7 @@ func TestOthersMakeOneCluster(t *testing.T) {
 			Name    string
 			Command []string
 		} `json:"otherMembers"`
-		Next []runbook.Step `json:"nextSteps"`
+		Next []command.Step `json:"nextSteps"`
 	}
 	if err := json.Unmarshal([]byte(out), &first); err != nil {
 		t.Fatal(err)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 )
 
 // A private key that is given in place of a file or a public key is printed nowhere.

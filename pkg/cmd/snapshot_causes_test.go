@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 )
 
 func TestSnapshotThatWasTreatedAsText(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 )
 
 // Every flag that takes a moment is --at, --since or --until.

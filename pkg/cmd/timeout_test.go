@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
@@ -27,7 +27,7 @@ func slowly(t *testing.T, delay time.Duration, members ...*etcdtest.Member) stri
 	var next atomic.Int64
 	forward := func(client net.Conn) {
 		defer client.Close()
-		if wait.Sleep(t.Context(), delay) != nil {
+		if deadline.Sleep(t.Context(), delay) != nil {
 			return
 		}
 		member, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", members[int(next.Add(1))%len(members)].Addr())

@@ -8,8 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/docs"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/help"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 )
 
 // topics are the pages that the program contains, because in an emergency there may be no network. Each has its file's name.
@@ -31,14 +30,14 @@ func newTopic(s *cli.Session, name, short string) *cobra.Command {
 		RunE:   func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.SetHelpFunc(func(c *cobra.Command, _ []string) {
-		screen := help.Screen(s, c.OutOrStdout())
+		screen := cli.HelpScreen(s, c.OutOrStdout())
 		names, page := slices.Collect(maps.Keys(topics)), topics[name]
-		parts := help.Parts(page, cli.CommandName+" help "+name, names)
+		parts := cli.PageParts(page, cli.CommandName+" help "+name, names)
 		part := "1"
 		if !screen.TTY { // a pager, or a search for an error's text
 			part = "all"
 		}
-		if asked := help.Asked(c.Root()); len(asked) > 1 {
+		if asked := cli.HelpAsked(c.Root()); len(asked) > 1 {
 			part = asked[1]
 		}
 		if n, err := strconv.Atoi(part); err == nil && n >= 1 && n <= len(parts) {
@@ -46,7 +45,7 @@ func newTopic(s *cli.Session, name, short string) *cobra.Command {
 		} else if part != "all" {
 			defer s.Noticef("note: there is no part %q, so this is the whole page", part)
 		}
-		help.WritePage(screen, page, names)
+		cli.WritePage(screen, page, names)
 		_ = screen.Flush()
 	})
 	return c

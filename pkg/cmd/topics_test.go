@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/help"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -34,7 +34,7 @@ an error
 `
 	var out strings.Builder
 	screen := render.NewScreen(&out, render.Terminal{Width: 40})
-	help.WritePage(screen, page, []string{"a"})
+	cli.WritePage(screen, page, []string{"a"})
 	if err := screen.Flush(); err != nil {
 		t.Fatal(err)
 	}

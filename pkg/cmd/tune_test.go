@@ -6,8 +6,8 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 )
 
 func TestTuneUsage(t *testing.T) {

@@ -11,11 +11,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // A user who agrees to wait for the end of a deletion has not seen the plan yet, and is asked
@@ -46,7 +46,8 @@ func TestUndeleteAsksAgain(t *testing.T) {
 	s.In, s.ErrOut = inner, inner
 	ctx, cancel := context.WithTimeout(t.Context(), commandLimit)
 	defer cancel()
-	code := s.Execute(limits.With(ctx, limits.Limits{Settle: time.Millisecond}), newRootCommand(s), slices.Concat([]string{"undelete", "ns/shop"}, reach))
+	code := s.Execute(undelete.WithLimits(ctx, undelete.Limits{Settle: time.Millisecond}), newRootCommand(s), slices.Concat([]string{"undelete",
+		"ns/shop"}, reach))
 	if code != cli.ExitError || ctx.Err() != nil || !strings.Contains(out.String(), "comes back") {
 		t.Errorf("code %d, %s", code, out)
 	}

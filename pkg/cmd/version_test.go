@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cli/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 )
 
 func TestVersionIsTheStampElseWhatGoRecorded(t *testing.T) {

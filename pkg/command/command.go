@@ -2,15 +2,13 @@
 //
 // Errors and hints often name the command to run next. The package that writes the message knows
 // the command, but not the flags with which the user selected the cluster and the archive. So a
-// [Text] keeps its commands apart from its words, and internal/cli adds the flags before it prints it.
+// [Text] keeps its commands apart from its words, and pkg/cmd/cli adds the flags before it prints it.
 package command
 
 import (
 	"fmt"
 	"iter"
 	"slices"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/kubeflags"
 )
 
 // A Command is a command line of this program.
@@ -90,7 +88,7 @@ func throughKubernetes(flags []string) []string {
 // only returns the flags with some names and those of the login, and their values.
 func only(flags []string, names ...string) (kept []string) {
 	for i := 0; i+1 < len(flags); i++ {
-		if slices.Contains(names, flags[i]) || slices.Contains(kubeflags.Login(), flags[i]) {
+		if slices.Contains(names, flags[i]) || slices.Contains(LoginFlags(), flags[i]) {
 			kept = append(kept, flags[i], flags[i+1])
 			i++
 		}

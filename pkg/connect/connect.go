@@ -20,11 +20,11 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/hashes"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 )
 
 // Options describe which clusters to open, and how.
@@ -64,7 +64,7 @@ type Options struct {
 	Program     string // a file of kubectl-etcd; by default the running one
 	HelperImage string // by default an image that is already on the node
 	// Builds finds the builds that Relay copies. If RelayImage is its Image, nodes that can't pull that get a copy too.
-	Builds nodeprogram.Finder
+	Builds node.ProgramFinder
 
 	Timeout time.Duration // for each request to a member
 

@@ -20,8 +20,7 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/kubelogin"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
@@ -121,7 +120,7 @@ func (k *Kubernetes) DialPod(ctx context.Context, namespace, pod string, port in
 // ServerConfig returns config for one API server, which it reaches through a port-forward to its pod. The
 // address in a kubeconfig may lead to any of them.
 func (k *Kubernetes) ServerConfig(config *rest.Config, server discover.APIServer) *rest.Config {
-	c := kubelogin.At(config, server.URL)
+	c := tunnel.LoginAt(config, server.URL)
 	c.ServerName, c.Proxy = tunnel.APIServerName, http.ProxyURL(nil)
 	c.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
 		_, port, err := net.SplitHostPort(address)
@@ -144,11 +143,11 @@ func (o *opener) search(ctx context.Context) (*Kubernetes, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make Kubernetes client: %w", err)
 	}
-	switch err := kubelogin.Await(ctx, config); {
+	switch err := tunnel.AwaitLogin(ctx, config); {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case err != nil: // the login's server may run in this cluster, and be down with it
-		return nil, dial.Reword(fmt.Errorf("%w: %w", tunnel.ErrUnreachable, err), err.Error())
+		return nil, deadline.Reword(fmt.Errorf("%w: %w", tunnel.ErrUnreachable, err), err.Error())
 	}
 	timeout := APITimeout
 	if config.Timeout > 0 {
@@ -191,9 +190,9 @@ func apiError(ctx context.Context, host string, err error) error {
 	case ctx.Err() != nil, errors.As(err, &notFound), errors.Is(err, tunnel.ErrUnreachable):
 		return err
 	case errors.Is(err, context.DeadlineExceeded):
-		return dial.Reword(fmt.Errorf("%w: %w", tunnel.ErrUnreachable, err), fmt.Sprintf("%v: %s gave no answer in time", tunnel.ErrUnreachable, host))
-	case dial.Cause(err) != "":
-		return dial.Reword(fmt.Errorf("%w: %w", tunnel.ErrUnreachable, err), fmt.Sprintf("%v: %s: %s", tunnel.ErrUnreachable, host, dial.Cause(err)))
+		return deadline.Reword(fmt.Errorf("%w: %w", tunnel.ErrUnreachable, err), fmt.Sprintf("%v: %s gave no answer in time", tunnel.ErrUnreachable, host))
+	case deadline.DialCause(err) != "":
+		return deadline.Reword(fmt.Errorf("%w: %w", tunnel.ErrUnreachable, err), fmt.Sprintf("%v: %s: %s", tunnel.ErrUnreachable, host, deadline.DialCause(err)))
 	case unreachable(err):
 		return fmt.Errorf("%w: %s: %w", tunnel.ErrUnreachable, host, err)
 	}

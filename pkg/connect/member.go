@@ -12,10 +12,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/hashes"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Member is one member of a cluster, or a pod that looks like one.

@@ -15,12 +15,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -246,14 +246,14 @@ func (n *nodeSearch) others(members []etcd.Member, own *Member) (opened []*Membe
 			continue
 		}
 		m := &Member{Source: etcd.Source{
-			Name: nodestate.Label(listed, n.cluster.Peers), Node: n.system().NodeOf(listed.Name), Peers: listed.PeerURLs, Clients: listed.ClientURLs,
+			Name: nodecheck.Label(listed, n.cluster.Peers), Node: n.system().NodeOf(listed.Name), Peers: listed.PeerURLs, Clients: listed.ClientURLs,
 		}}
 		if n.cluster.Distro == "kubeadm" { // kubeadm names a member after its node
 			m.Node = listed.Name
 		}
 		endpoint := etcd.Endpoint{Name: m.Name, URL: remoteURL(listed.ClientURLs)}
 		if own != nil && n.system().Rancher() && own.Pod.Settings["listen-client-http-urls"].Value != "" { // so its client URL has no pages
-			endpoint.DialPages = func(context.Context) (net.Conn, error) { return nil, dial.ErrPagesElsewhere }
+			endpoint.DialPages = func(context.Context) (net.Conn, error) { return nil, deadline.ErrPagesElsewhere }
 		}
 		if m.open(endpoint, n.options); n.system().Rancher() {
 			m.guessPages(endpoint.URL)
@@ -265,7 +265,7 @@ func (n *nodeSearch) others(members []etcd.Member, own *Member) (opened []*Membe
 
 // confined reports whether a member can be reached only on its own machine.
 func confined(m etcd.Member, list []etcd.Member) bool {
-	return dial.Confined(m, list, func(m etcd.Member) []string { return m.ClientURLs })
+	return deadline.Confined(m, list, func(m etcd.Member) []string { return m.ClientURLs })
 }
 
 // isOwn reports whether m is the node's own member, by its name, its peer URLs or its client URLs.

@@ -7,8 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -60,7 +59,7 @@ func (m *Member) alsoGuess(address string, endpoint etcd.Endpoint, options etcd.
 		return client.Page(ctx, path)
 	})
 	m.MetricsPage = func(ctx context.Context, path string) (etcd.Page, error) {
-		if page, err := first(ctx, path); !errors.Is(err, dial.ErrPagesElsewhere) || ctx.Err() != nil {
+		if page, err := first(ctx, path); !errors.Is(err, deadline.ErrPagesElsewhere) || ctx.Err() != nil {
 			return page, err
 		}
 		return second(ctx, path)
@@ -94,7 +93,7 @@ func (m *Member) onlyOwn(read pageReader) pageReader {
 		metrics, _ := page.Metrics()     // nil has no values
 		switch _, own := metrics.Value("etcd_server_id", "server_id", status.MemberID.String()); {
 		case !own:
-			return etcd.Page{}, dial.ErrPagesElsewhere
+			return etcd.Page{}, deadline.ErrPagesElsewhere
 		case path == "/metrics":
 			return page, nil
 		}

@@ -12,7 +12,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/embed"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
@@ -88,11 +88,11 @@ spec: {containers: [{name: a, command: [kube-apiserver, "--etcd-servers=%s", --e
 	if _, err := m.pagesAt(metrics)(t.Context(), "/readyz"); err != nil {
 		t.Errorf("its own port: %v", err)
 	}
-	if _, err := m.pagesAt(servers.Members[1].Addr())(t.Context(), "/metrics"); !errors.Is(err, dial.ErrPagesElsewhere) {
+	if _, err := m.pagesAt(servers.Members[1].Addr())(t.Context(), "/metrics"); !errors.Is(err, deadline.ErrPagesElsewhere) {
 		t.Errorf("another port: %v", err)
 	}
 	pages := servers.Members[0].Server.Config().ListenClientHttpUrls[0].Host
-	for address, want := range map[string]error{pages: nil, metrics: dial.ErrPagesElsewhere} {
+	for address, want := range map[string]error{pages: nil, metrics: deadline.ErrPagesElsewhere} {
 		m.MetricsPage = m.pagesAt(servers.Members[1].Addr())
 		m.alsoGuess(address, servers.Members[0].Endpoint(), servers.ClientOptions())
 		if _, err := m.MetricsPage(t.Context(), "/metrics"); !errors.Is(err, want) {

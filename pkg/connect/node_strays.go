@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 )
 
 // withOwn adds the list of the node's own member, if that member is not in the list that came first. Otherwise its
@@ -36,7 +36,7 @@ func (n *nodeSearch) strays(ctx context.Context, members, known []etcd.Member) (
 		for _, address := range callers(own.PeerPort) {
 			peers = append(peers, discover.Peer{Name: address.String(), URLs: []string{"https://" + netip.AddrPortFrom(address, uint16(own.PeerPort)).String()}})
 		}
-		for _, url := range nodestate.Callers(n.root, own, mostCallers) { // without its data, it crashes when their leader calls
+		for _, url := range nodecheck.Callers(n.root, own, mostCallers) { // without its data, it crashes when their leader calls
 			peers = append(peers, discover.Peer{Name: url, URLs: []string{url}})
 		}
 	}

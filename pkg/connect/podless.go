@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
@@ -82,7 +82,7 @@ func notesError(notes []string) error {
 }
 
 // withoutPod adds ErrPodless to an error, and keeps its text.
-func withoutPod(err error) error { return dial.Reword(errors.Join(err, ErrPodless), err.Error()) }
+func withoutPod(err error) error { return deadline.Reword(errors.Join(err, ErrPodless), err.Error()) }
 
 // podlessPlaces returns the client nodes that are ready, and the places of their relays. If files is set, those mount
 // their node's certificate, and at least one must have it.
@@ -204,7 +204,7 @@ func dialThrough(relays []startedRelay, stream relay.Stream, shown *shownCertifi
 			}
 		}
 		if err != nil { // a row of status has room only for the cause
-			return nil, withoutPod(dial.Reword(err, strings.TrimPrefix(err.Error(), relay.ErrMember.Error()+": dial tcp ")))
+			return nil, withoutPod(deadline.Reword(err, strings.TrimPrefix(err.Error(), relay.ErrMember.Error()+": dial tcp ")))
 		}
 		if c, ok := conn.(certified); ok {
 			c.Certificates(shown.note)

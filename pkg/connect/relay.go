@@ -14,9 +14,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
@@ -75,7 +75,7 @@ type nodeRelay struct {
 // error if none starts.
 func (o *opener) startRelays(ctx context.Context, k *Kubernetes, c *Cluster, pods []discover.Pod, places []relay.Place) ([]nodeRelay, error) {
 	rights := needs(Relay, c.Namespace)
-	load := sync.OnceValues(func() (*nodeprogram.Program, error) {
+	load := sync.OnceValues(func() (*node.Binary, error) {
 		program, err := o.Builds.LoadForPod(ctx, o.Program, pods)
 		if err != nil {
 			return nil, err
@@ -85,7 +85,7 @@ func (o *opener) startRelays(ctx context.Context, k *Kubernetes, c *Cluster, pod
 		if o.RelayImage != "" {
 			why = "note: the relay's image can't be pulled"
 		}
-		o.Notice(why + ", so a temporary privileged pod puts this program into " + nodeprogram.Home + " on each node")
+		o.Notice(why + ", so a temporary privileged pod puts this program into " + node.ProgramHome + " on each node")
 		return program, nil
 	})
 	if o.RelayImage == "" {
@@ -141,7 +141,7 @@ func (o *opener) startRelays(ctx context.Context, k *Kubernetes, c *Cluster, pod
 }
 
 // startOne starts r from the relay's image, or else from a copy of the program that load returns.
-func (o *opener) startOne(ctx context.Context, k *Kubernetes, c *Cluster, pod discover.Pod, r *nodeRelay, load func() (*nodeprogram.Program, error)) {
+func (o *opener) startOne(ctx context.Context, k *Kubernetes, c *Cluster, pod discover.Pod, r *nodeRelay, load func() (*node.Binary, error)) {
 	if r.place.HostNetwork { // another node can stand in, so this one is not waited for if it has just failed
 		var stop func() error
 		ctx, stop = k.whileKubeletAnswers(ctx, pod.Node)
@@ -161,7 +161,7 @@ func (o *opener) startOne(ctx context.Context, k *Kubernetes, c *Cluster, pod di
 	}
 	if o.RelayImage != "" {
 		r.relay, r.err = o.startRelay(ctx, options)
-		if o.RelayImage != o.Builds.Image || !errors.As(r.err, new(nodeprogram.NotPulledError)) {
+		if o.RelayImage != o.Builds.Image || !errors.As(r.err, new(node.NotPulledError)) {
 			return
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 )
 
@@ -140,13 +140,13 @@ func TestRelayWithoutTheRegistry(t *testing.T) {
 		fails  error
 		copies bool
 	}{
-		{"example.com/relay:1", nodeprogram.NotPulledError("ImagePullBackOff"), true},
+		{"example.com/relay:1", node.NotPulledError("ImagePullBackOff"), true},
 		{"example.com/relay:1", relay.ErrLate, false},
-		{"example.com/release:1", nodeprogram.NotPulledError("ImagePullBackOff"), false},
+		{"example.com/release:1", node.NotPulledError("ImagePullBackOff"), false},
 	} {
 		o := relayOpener(t, relayCluster(), func(relay.Options) (startedRelay, error) { return nil, c.fails })
 		o.Transport, o.Builds.Image, o.Program = Relay, c.image, t.TempDir()
-		if _, err := o.open(t.Context()); !errors.Is(err, c.fails) || errors.Is(err, nodeprogram.ErrBuild) != c.copies {
+		if _, err := o.open(t.Context()); !errors.Is(err, c.fails) || errors.Is(err, node.ErrBuild) != c.copies {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

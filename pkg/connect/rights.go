@@ -10,8 +10,8 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 

@@ -11,9 +11,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
@@ -69,7 +69,7 @@ func (k *Kubernetes) imageForProgram(ctx context.Context, pod discover.Pod, help
 
 // copyProgram makes sure that the node of an etcd pod has a program, through a Shell. The caller goes on while the
 // shell's pod is deleted, and calls gone to wait for that. copying is called before a transfer.
-func (k *Kubernetes) copyProgram(ctx context.Context, pod discover.Pod, image string, program *nodeprogram.Program, copying func()) (gone func() error, err error) {
+func (k *Kubernetes) copyProgram(ctx context.Context, pod discover.Pod, image string, program *node.Binary, copying func()) (gone func() error, err error) {
 	shell, err := k.Shell(ctx, pod, image)
 	if err != nil {
 		return nil, err

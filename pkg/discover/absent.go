@@ -10,8 +10,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
 // notFound returns the error if no cluster was found. It explains why, as far as permissions, the API
@@ -169,8 +169,8 @@ func outsideMarkers() []marker {
 		{version: "+k0s", NotFoundError: NotFoundError{
 			Reason:  "k0s runs etcd as a process of its controllers, not in a pod",
 			Instead: command.Textf("see its members, on a controller: k0s etcd member-list; back it up: k0s backup; see that controller's member, as root: %s", command.New(command.Nothing, "status", "--on-node")),
-			Restore: systems.System{ID: systems.K0s}.Owner().Restore,
-			Distro:  string(systems.K0s),
+			Restore: distro.System{ID: distro.K0s}.Owner().Restore,
+			Distro:  string(distro.K0s),
 		}},
 	}
 }
@@ -193,16 +193,16 @@ func onTalos(servers []APIServer, nodes []corev1.Node) *NotFoundError {
 		Reason: "Talos runs etcd as a system service, not in a pod",
 		Instead: command.Textf("see its state: talosctl -n NODE etcd status; back it up: talosctl -n NODE etcd snapshot etcd.db; "+
 			"or get these three files from /system/secrets/kubernetes/kube-apiserver with talosctl read, and run: %s", direct),
-		Restore: systems.System{ID: systems.Talos}.Owner().Restore,
-		Distro:  string(systems.Talos),
+		Restore: distro.System{ID: distro.Talos}.Owner().Restore,
+		Distro:  string(distro.Talos),
 	}
 }
 
 // k3sWithoutEtcd returns the error for a k3s without a node that has etcd's label, else nil. The control plane's nodes
 // must come first.
 func k3sWithoutEtcd(nodes []corev1.Node) *NotFoundError {
-	at := slices.IndexFunc(nodes, func(n corev1.Node) bool { return rancherOf(&n) == systems.K3s })
-	if at < 0 || rancherOf(&nodes[0]) != systems.K3s && isControlPlane(&nodes[0]) {
+	at := slices.IndexFunc(nodes, func(n corev1.Node) bool { return rancherOf(&n) == distro.K3s })
+	if at < 0 || rancherOf(&nodes[0]) != distro.K3s && isControlPlane(&nodes[0]) {
 		return nil
 	}
 	switch args, _ := readNodeArgs(&nodes[at]); {
@@ -210,7 +210,7 @@ func k3sWithoutEtcd(nodes []corev1.Node) *NotFoundError {
 		return &NotFoundError{
 			Reason:  "no node of this k3s has the label " + etcdLabel + ": its servers with etcd are no nodes, or have only just started",
 			Instead: command.Textf("log in to such a server, and run there as root: %s", command.New(command.Nothing, "status", "--on-node")),
-			Restore: systems.System{ID: systems.K3s}.Owner().Restore,
+			Restore: distro.System{ID: distro.K3s}.Owner().Restore,
 		}
 	case cmp.Or(args.value("datastore-endpoint"), args.env["DATASTORE_ENDPOINT"]) != "":
 		return &NotFoundError{

@@ -8,7 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // Defaults of kube-apiserver's flags (pkg/controlplane/apiserver/options, storage/storagebackend).

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
 // invocation is how a container starts a program.
@@ -129,7 +129,7 @@ func recordAssignments(words []string, env map[string]string) {
 
 // parseFlags returns the flags among words.
 func parseFlags(words []string) (flags []option) {
-	for _, f := range argv.Parse(words) {
+	for _, f := range command.ParseFlags(words) {
 		flags = append(flags, option{f.Name, f.Value})
 	}
 	return flags

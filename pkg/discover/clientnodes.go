@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
 // findOutsidePods returns the control plane's etcd if no pod runs it. Its clusters are empty if that is not known.
@@ -66,6 +66,6 @@ func clientNode(node *corev1.Node) Pod {
 }
 
 // clusterOutsidePods returns a cluster of the control plane, without members.
-func clusterOutsidePods(name string, id systems.ID) Cluster {
-	return Cluster{Name: name, Namespace: systemNamespace, Distro: string(id), Owner: Owner(systems.System{ID: id}.Owner()), ControlPlane: true}
+func clusterOutsidePods(name string, id distro.ID) Cluster {
+	return Cluster{Name: name, Namespace: systemNamespace, Distro: string(id), Owner: Owner(distro.System{ID: id}.Owner()), ControlPlane: true}
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // sections maps sections of etcd's config file to a prefix. The section's keys, with the prefix, are
@@ -32,7 +32,7 @@ func (d disk) readConfigFile(name string) (Settings, error) {
 }
 
 func decodeConfigFile(data []byte) (map[string]any, error) {
-	asJSON, err := safeyaml.ToJSON(data)
+	asJSON, err := input.YAMLToJSON(data)
 	if err != nil {
 		return nil, fmt.Errorf("parse config file: %w", err)
 	}

@@ -96,7 +96,7 @@ func (r secretReader) find(ctx context.Context, cluster Cluster, options Credent
 }
 
 // rowOf returns the row for the cluster's distribution, or the generic one.
-func rowOf(cluster Cluster) distro {
+func rowOf(cluster Cluster) distroRow {
 	for _, row := range distros() {
 		if row.id == cluster.Distro {
 			return row

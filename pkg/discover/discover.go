@@ -189,7 +189,7 @@ func Find(ctx context.Context, client Client, options Options) (*Found, error) {
 
 // listEverywhere lists the pods in the namespaces that options select, and always the control plane's
 // pods. So there is a result even if the user may not list all namespaces.
-func listEverywhere(ctx context.Context, client Client, rows []distro, options Options) ([]listing, error) {
+func listEverywhere(ctx context.Context, client Client, rows []distroRow, options Options) ([]listing, error) {
 	places := controlPlanePlaces(rows)
 	switch {
 	case options.All:
@@ -215,7 +215,7 @@ func uniquePods(listings []listing) []corev1.Pod {
 }
 
 // servingPods returns the pods that run etcd or this cluster's API servers.
-func servingPods(rows []distro, pods []corev1.Pod) []corev1.Pod {
+func servingPods(rows []distroRow, pods []corev1.Pod) []corev1.Pod {
 	return slices.DeleteFunc(pods, func(pod corev1.Pod) bool {
 		row, _ := recognise(rows, &pod)
 		_, isAPIServer := readAPIServer(&pod)
@@ -224,7 +224,7 @@ func servingPods(rows []distro, pods []corev1.Pod) []corev1.Pod {
 }
 
 // recogniseAll returns the etcd pods that options select.
-func recogniseAll(rows []distro, pods []corev1.Pod, options Options) []candidate {
+func recogniseAll(rows []distroRow, pods []corev1.Pod, options Options) []candidate {
 	var seen []candidate
 	for i := range pods {
 		pod := &pods[i]

@@ -6,9 +6,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// distro is a row of the table: everything that we know about one way to run etcd in pods. All funcs are
+// distroRow is a row of the table: everything that we know about one way to run etcd in pods. All funcs are
 // set. To write a row, start from generic and replace what differs.
-type distro struct {
+type distroRow struct {
 	id string
 	// places say where to find its pods without listing all pods.
 	places []place
@@ -64,8 +64,8 @@ type serving struct {
 }
 
 // distros returns the table. For each pod, the first row that fits is used.
-func distros() []distro {
-	return []distro{
+func distros() []distroRow {
+	return []distroRow{
 		openshift(), kops(), rke2(), kubeadm(),
 		hypershift(), druid(), kamaji(), vcluster(), // tenants' control planes
 		generic(),
@@ -75,7 +75,7 @@ func distros() []distro {
 // controlPlanePlaces returns the places of all rows without duplicates. They contain this cluster's API
 // servers and their etcd. Tenants' control planes are only found if their namespace, or all namespaces, are
 // searched.
-func controlPlanePlaces(rows []distro) []place {
+func controlPlanePlaces(rows []distroRow) []place {
 	var places []place
 	for _, row := range rows {
 		for _, p := range row.places {
@@ -88,7 +88,7 @@ func controlPlanePlaces(rows []distro) []place {
 }
 
 // recognise returns the row for pod and the container that runs etcd, or nil.
-func recognise(rows []distro, pod *corev1.Pod) (*distro, *corev1.Container) {
+func recognise(rows []distroRow, pod *corev1.Pod) (*distroRow, *corev1.Container) {
 	for i := range rows {
 		if c := rows[i].container(pod); c != nil {
 			return &rows[i], c

@@ -75,7 +75,7 @@ func TestDocumentation(t *testing.T) {
 }
 
 // checkFixture checks that a fixture's pods are what the line in the documentation says.
-func checkFixture(t *testing.T, rows []distro, dir string, line documented) {
+func checkFixture(t *testing.T, rows []distroRow, dir string, line documented) {
 	t.Helper()
 	found := mustFind(t, Options{All: true}, readFixture(t, dir+"/cluster.yaml")...)
 	for _, c := range found.Clusters {

@@ -18,7 +18,7 @@ const (
 // wrapper that gets etcd's config from the sidecar, which reads it from a ConfigMap
 // (internal/component/statefulset/builder.go). The sidecar's flags show how to connect to etcd,
 // so that works even if the user may not read ConfigMaps.
-func druid() distro {
+func druid() distroRow {
 	row := generic()
 	row.id = "druid"
 	row.container = druidContainer

@@ -10,15 +10,15 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
 // externalClusters returns the etcds in the flags of the API servers, with a member for each address. The flags may omit
 // members, or name a load balancer: only etcd knows that.
 func externalClusters(servers []APIServer, pods []corev1.Pod, nodes nodeSet) []Cluster {
-	id := systems.External
+	id := distro.External
 	if slices.ContainsFunc(servers, isKubespray) {
-		id = systems.Kubespray
+		id = distro.Kubespray
 	}
 	var clients []Pod
 	for _, server := range servers {

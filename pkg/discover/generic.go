@@ -16,8 +16,8 @@ const commandTimeout = "10s"
 
 // generic is the last row. It fits every pod that runs etcd, and uses only the container's command line and
 // environment.
-func generic() distro {
-	return distro{
+func generic() distroRow {
+	return distroRow{
 		id:        "generic",
 		container: genericContainer,
 		configMap: environmentMap,

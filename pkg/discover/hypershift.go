@@ -13,7 +13,7 @@ const hypershiftComponent = "hypershift.openshift.io/control-plane-component"
 // hypershift is the StatefulSet of a hosted OpenShift control plane, on its management
 // cluster. Its settings are environment variables
 // (control-plane-operator/controllers/hostedcontrolplane/v2/assets/etcd/statefulset.yaml).
-func hypershift() distro {
+func hypershift() distroRow {
 	row := generic()
 	row.id = "hypershift"
 	row.container = func(pod *corev1.Pod) *corev1.Container {

@@ -13,12 +13,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
 // rancherOf returns K3s or RKE2 if a node is one of theirs, else "".
-func rancherOf(node *corev1.Node) systems.ID {
-	for _, id := range []systems.ID{systems.RKE2, systems.K3s} {
+func rancherOf(node *corev1.Node) distro.ID {
+	for _, id := range []distro.ID{distro.RKE2, distro.K3s} {
 		if strings.Contains(node.Status.NodeInfo.KubeletVersion, "+"+string(id)) || node.Annotations[string(id)+".io/node-args"] != "" {
 			return id
 		}
@@ -61,10 +61,10 @@ func findRancher(ctx context.Context, client Client, labelled []corev1.Node) Fou
 }
 
 // rancherOwner returns what has made the servers, or else the distribution itself.
-func rancherOwner(id systems.ID, servers []corev1.Node) Owner {
-	system := systems.System{ID: id}
+func rancherOwner(id distro.ID, servers []corev1.Node) Owner {
+	system := distro.System{ID: id}
 	for _, node := range servers {
-		system.Manager = cmp.Or(system.Manager, systems.ManagerOf(node.Labels, node.Annotations))
+		system.Manager = cmp.Or(system.Manager, distro.ManagerOf(node.Labels, node.Annotations))
 	}
 	return Owner(system.Owner())
 }
@@ -121,7 +121,7 @@ func pauseImage(node *corev1.Node, registry string) string {
 			}
 		}
 	}
-	return systems.System{ID: systems.K3s}.BusyboxIn(registry)
+	return distro.System{ID: distro.K3s}.BusyboxIn(registry)
 }
 
 // rancherRegistry returns the registry of k3s's own images. One from --system-default-registry counts only if k3s has
@@ -144,8 +144,8 @@ func rancherRegistry(ctx context.Context, client Client, servers []corev1.Node) 
 
 // rancherHomes returns the --data-dir of each server by the node's name. A node's annotation only selects among the
 // default and the folders that the Addon objects name. A server that claims another one is missing, and has a note.
-func rancherHomes(ctx context.Context, client Client, id systems.ID, servers []corev1.Node) (homes map[string]string, notes []string) {
-	usual := systems.System{ID: id}.Home()
+func rancherHomes(ctx context.Context, client Client, id distro.ID, servers []corev1.Node) (homes map[string]string, notes []string) {
+	usual := distro.System{ID: id}.Home()
 	claims := make([]string, len(servers))
 	for i := range servers {
 		args, _ := readNodeArgs(&servers[i])

@@ -5,7 +5,7 @@ import corev1 "k8s.io/api/core/v1"
 // kamaji is the StatefulSet of the chart kamaji-etcd: one etcd for the control planes of
 // many tenants. We recognise it by its cluster token, the only property that the chart's values
 // can't change (charts/kamaji-etcd/templates/etcd_sts.yaml).
-func kamaji() distro {
+func kamaji() distroRow {
 	row := generic()
 	row.id = "kamaji"
 	row.container = func(pod *corev1.Pod) *corev1.Container {

@@ -12,7 +12,7 @@ const kopsAppPrefix = "etcd-manager-"
 // clusters for main, events and others, and each node has a pod for each of them
 // (pkg/model/components/etcdmanager/model.go). The pod doesn't show which etcdctl under /opt to use,
 // and where the certificates are, so we can't run etcdctl in it.
-func kops() distro {
+func kops() distroRow {
 	row := generic()
 	row.id = "kops"
 	row.controlPlane = true

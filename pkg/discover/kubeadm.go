@@ -6,7 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
 const systemNamespace = "kube-system"
@@ -14,7 +14,7 @@ const systemNamespace = "kube-system"
 // kubeadm is the static pod that kubeadm writes on each node (cmd/kubeadm/app/phases/etcd/local.go,
 // v1.37). kind, minikube and Cluster API's kubeadm provider also use it. Users who add a second etcd for
 // events copy that pod, so the row fits every static pod in kube-system that runs etcd.
-func kubeadm() distro {
+func kubeadm() distroRow {
 	row := generic()
 	row.id = "kubeadm"
 	row.controlPlane = true
@@ -106,6 +106,6 @@ func nodeOwner(node *corev1.Node) (Owner, bool) {
 // ClusterAPIOwner returns the control plane object of Cluster API that created a node, according to the node's
 // annotations. It returns false if there is none.
 func ClusterAPIOwner(annotations map[string]string) (Owner, bool) {
-	owner := systems.ManagerOf(nil, annotations)
+	owner := distro.ManagerOf(nil, annotations)
 	return Owner(owner), owner.Managed
 }

@@ -12,7 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // Local is the result of ReadNode.

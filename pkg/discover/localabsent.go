@@ -4,10 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/systemd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
 // notOnNode returns the error if no static pod on the node runs etcd. It says why, where we looked, and
@@ -60,12 +59,12 @@ func (d disk) lostManifest(notes []string) *NotFoundError {
 // talos returns an error if the disk is that of Talos, else nil. It has no shell, so this runs in a pod there.
 func (d disk) talos() *NotFoundError {
 	const dir = "/system/secrets/etcd/" // Talos pkg/machinery/constants, EtcdPKIPath
-	if release, _ := d.read("/etc/os-release"); systemd.Variables(release)["ID"] != "talos" && !d.exists(dir) {
+	if release, _ := d.read("/etc/os-release"); UnitVariables(release)["ID"] != "talos" && !d.exists(dir) {
 		return nil
 	}
 	return &NotFoundError{
 		Reason:  "Talos keeps etcd's settings in its machine config, which only its API shows",
-		Restore: systems.System{ID: systems.Talos}.Owner().Restore,
+		Restore: distro.System{ID: distro.Talos}.Owner().Restore,
 		Instead: command.Textf("see its state: talosctl -n NODE etcd status; or, on a control plane node, connect to it directly: %s",
 			directly("https://localhost:2379", d.files(clientFiles{dir + "ca.crt", dir + "admin.crt", dir + "admin.key"}))),
 	}

@@ -10,9 +10,9 @@ import (
 	"path"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // k0sStorage is spec.storage of k0s.yaml (k0s pkg/apis/k0s/v1beta1/storage.go).
@@ -44,7 +44,7 @@ func (m *machine) k0sInstalls() (all []install) {
 			i = m.k0sController(home, file, flags["single"] == "true")
 			i.Unit, i.SettingsFile, i.Home, i.Kubeconfig = l.unit.Name, m.at(file), m.at(home), m.existing(home+"/pki/admin.conf")
 		}
-		i.Distro, i.use = string(systems.K0s), l.use
+		i.Distro, i.use = string(distro.K0s), l.use
 		all = append(all, i)
 	}
 	return all
@@ -55,7 +55,7 @@ func (m *machine) k0sInstalls() (all []install) {
 func (m *machine) k0sController(home, file string, single bool) install {
 	var config struct{ Spec struct{ Storage k0sStorage } }
 	if text, err := m.read(file); err == nil {
-		_ = safeyaml.Unmarshal(text, &config) // k0s's log names a damaged file, and its etcd may still run
+		_ = input.UnmarshalYAML(text, &config) // k0s's log names a damaged file, and its etcd may still run
 	}
 	storage, dir, pki := config.Spec.Storage, home+"/etcd", home+"/pki/etcd/"
 	switch external := storage.Etcd.ExternalCluster; {
@@ -86,7 +86,7 @@ func (m *machine) k0sController(home, file string, single bool) install {
 		}
 	}
 	client := path.Join(home, "pki/apiserver-etcd-client")
-	o := outsidePods{id: systems.K0s, settings: settings, clients: []clientFiles{{pki + "ca.crt", client + ".crt", client + ".key"}}}
+	o := outsidePods{id: distro.K0s, settings: settings, clients: []clientFiles{{pki + "ca.crt", client + ".crt", client + ".key"}}}
 	if m.exists(home + "/kubelet.conf") { // --enable-worker
 		o.node = m.node
 	}

@@ -9,10 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	proc "github.com/kubectl-etcd/kubectl-etcd/internal/node/process"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/systemd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // machine is a node's disk, with the systems on it that start etcd without a kubelet's help. It may have several,
@@ -20,9 +18,9 @@ import (
 type machine struct {
 	disk
 	node      string
-	units     []systemd.Service
-	processes []proc.Process // none on a disk that is only mounted here
-	installs  []install      // the one that is most likely in use first
+	units     []Unit
+	processes []Process // none on a disk that is only mounted here
+	installs  []install // the one that is most likely in use first
 }
 
 // install is a system on a machine, with its member or the reason why it has none.
@@ -45,7 +43,7 @@ const (
 	running
 )
 
-func usageOf(unit systemd.Service) usage {
+func usageOf(unit Unit) usage {
 	switch {
 	case unit.Enabled:
 		return enabled
@@ -57,7 +55,7 @@ func usageOf(unit systemd.Service) usage {
 
 func (i install) active() bool { return i.use >= enabled }
 
-func (i install) plain() bool { return systems.Of(i.Distro).Plain() }
+func (i install) plain() bool { return distro.Of(i.Distro).Plain() }
 
 // rank puts a distribution before a plain etcd: people install the package of that to get etcdctl, and it starts.
 func (i install) rank() int {
@@ -78,9 +76,9 @@ func (d disk) readMachine(node string) *machine {
 	programs := []string{"etcd", "k3s", "rke2", "k0s", "kubelet", "kube-apiserver"}
 	m := &machine{
 		disk: d, node: node,
-		units: systemd.Disk{Host: node, At: d.at}.Services(programs...), processes: proc.List(d.at("/proc"), programs...),
+		units: UnitDisk{Host: node, At: d.at}.Services(programs...), processes: ListProcesses(d.at("/proc"), programs...),
 	}
-	m.installs = slices.Concat(m.rancherInstalls(systems.K3s), m.rancherInstalls(systems.RKE2), m.k0sInstalls(), m.serviceInstalls())
+	m.installs = slices.Concat(m.rancherInstalls(distro.K3s), m.rancherInstalls(distro.RKE2), m.k0sInstalls(), m.serviceInstalls())
 	slices.SortStableFunc(m.installs, func(a, b install) int {
 		return cmp.Or(b.rank()-a.rank(), int(b.use-a.use), b.written.Compare(a.written), len(b.Pods)-len(a.Pods))
 	})
@@ -98,7 +96,7 @@ func (m *machine) best() install {
 // replacesKubeadm reports whether a distribution is in use, and a kubelet as kubeadm runs it is less so.
 func (m *machine) replacesKubeadm() bool {
 	kubelet := onlyFiles
-	if slices.ContainsFunc(m.units, func(u systemd.Service) bool { return u.Name == "kubelet.service" && u.Enabled }) {
+	if slices.ContainsFunc(m.units, func(u Unit) bool { return u.Name == "kubelet.service" && u.Enabled }) {
 		kubelet = enabled
 	}
 	for _, p := range m.processes {
@@ -124,7 +122,7 @@ func (m *machine) current(manifests []manifest) (_ []manifest, ofRKE2 bool) {
 	switch kubeadm := slices.ContainsFunc(others, manifest.isControlPlane); {
 	case kubeadm && !m.replacesKubeadm():
 		return others, false
-	case best.Distro == string(systems.RKE2) || !best.active() && len(own) > 0:
+	case best.Distro == string(distro.RKE2) || !best.active() && len(own) > 0:
 		return own, true
 	case kubeadm:
 		return nil, false
@@ -134,8 +132,8 @@ func (m *machine) current(manifests []manifest) (_ []manifest, ofRKE2 bool) {
 
 // launch is how a distribution's program is started.
 type launch struct {
-	unit systemd.Service // its name is empty if the program was started in another way
-	role string          // the subcommand, such as "server"
+	unit Unit   // its name is empty if the program was started in another way
+	role string // the subcommand, such as "server"
 	use  usage
 	dir  string // the working directory of its process, if it runs
 }
@@ -166,7 +164,7 @@ func (m *machine) launches(program string, roles ...string) (all []launch) {
 			continue
 		}
 		if withRole(role) < 0 {
-			all = append(all, launch{unit: systemd.Service{Argv: p.Argv, Env: p.Env()}, role: role})
+			all = append(all, launch{unit: Unit{Argv: p.Argv, Env: p.Env()}, role: role})
 		}
 		l := &all[withRole(role)]
 		l.use, l.dir = running, p.Dir()

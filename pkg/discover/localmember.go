@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
 // outsidePods describes a member of this machine that no pod runs.
 type outsidePods struct {
-	id       systems.ID
+	id       distro.ID
 	node     string   // empty on a host that is no node
 	settings Settings // as they were read
 	assumed  Settings // where to look for it, if settings don't say
@@ -23,7 +23,7 @@ type outsidePods struct {
 }
 
 // clusterOf returns the main etcd of a distribution, without members. On a node, it is in no namespace.
-func clusterOf(id systems.ID) Cluster {
+func clusterOf(id distro.ID) Cluster {
 	c := clusterOutsidePods(mainStore, id)
 	c.Namespace = ""
 	return c

@@ -4,8 +4,8 @@ import (
 	"path"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 )
 
 var thereOnNode = rerun.Elsewhere{Command: command.New(command.Nothing, "status", "--on-node")}

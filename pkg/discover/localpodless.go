@@ -12,7 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
 const (
@@ -57,7 +57,7 @@ func (m *machine) withoutPods(manifests []manifest, ofRKE2 bool, notes []string)
 			manifests = []manifest{*held}
 		}
 		return m.services(manifests, func(i install) bool {
-			return i.active() || i.DataDir == best.DataDir || i.Distro == string(systems.Kubespray) && i.Distro == best.Distro
+			return i.active() || i.DataDir == best.DataDir || i.Distro == string(distro.Kubespray) && i.Distro == best.Distro
 		})
 	case best.Distro != "":
 		return []LocalCluster{best.LocalCluster}, nil
@@ -199,9 +199,9 @@ func (d disk) trusts(i install, authority string) bool {
 // addRemote adds the clusters that the API server in manifests uses on other hosts.
 func (d disk) addRemote(clusters []LocalCluster, manifests []manifest) []LocalCluster {
 	servers, files := readAPIServers(podsIn(manifests)), apiServerFiles(manifests)
-	id := systems.External
+	id := distro.External
 	if isKubespray(servers[0]) {
-		id = systems.Kubespray
+		id = distro.Kubespray
 	}
 	for _, name := range slices.Compact(slices.Sorted(maps.Values(readStores(servers).byAddress))) {
 		c := LocalCluster{Cluster: clusterOf(id), Remote: true, Certificates: d.usable(files)}

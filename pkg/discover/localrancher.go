@@ -12,14 +12,14 @@ import (
 	"slices"
 	"strings"
 
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
 // rancherNode is k3s or RKE2 on a machine. They share their code for flags and for etcd.
 type rancherNode struct {
 	launch
-	id     systems.ID
+	id     distro.ID
 	file   string              // config.yaml
 	all    map[string][]string // its own flags, not etcd's
 	values Settings            // the last value of each
@@ -35,7 +35,7 @@ var rancherVariables = map[string]string{
 
 // readRancher reads the flags. The command line overrides the files, a later file an earlier one, and the files the
 // environment (k3s pkg/configfilearg).
-func (m *machine) readRancher(id systems.ID, l launch) rancherNode {
+func (m *machine) readRancher(id distro.ID, l launch) rancherNode {
 	prefix, flags := strings.ToUpper(string(id))+"_", l.flags()
 	r := rancherNode{launch: l, id: id, all: map[string][]string{}, values: Settings{}}
 	r.file = cmp.Or(l.unit.Env[prefix+"CONFIG_FILE"], flags["config"], flags["c"], "/etc/rancher/"+string(id)+"/config.yaml")
@@ -85,11 +85,11 @@ func (r rancherNode) addFile(text []byte) {
 
 // rke2Manifests returns RKE2's directory of static pods.
 func (m *machine) rke2Manifests() string {
-	launches := m.launches(string(systems.RKE2), "server")
-	return m.readRancher(systems.RKE2, launches[0]).home + rke2ManifestsPath
+	launches := m.launches(string(distro.RKE2), "server")
+	return m.readRancher(distro.RKE2, launches[0]).home + rke2ManifestsPath
 }
 
-func (m *machine) rancherInstalls(id systems.ID) (all []install) {
+func (m *machine) rancherInstalls(id distro.ID) (all []install) {
 	for _, l := range m.launches(string(id), "server", "agent") {
 		r := m.readRancher(id, l)
 		_, err := os.Stat(m.at(path.Join(r.home, l.role, "etc")))
@@ -112,8 +112,8 @@ func (m *machine) rancherInstalls(id systems.ID) (all []install) {
 	return all
 }
 
-func (r rancherNode) system() systems.System {
-	return systems.System{ID: r.id, Unit: r.unit.Name}
+func (r rancherNode) system() distro.System {
+	return distro.System{ID: r.id, Unit: r.unit.Name}
 }
 
 // workerError returns the error for a node that only runs pods.
@@ -138,7 +138,7 @@ func (m *machine) rancherServer(r rancherNode) install {
 		return m.datastore(r)
 	case m.exists(sqlite):
 		return install{err: r.onSQLite(m.at(path.Dir(sqlite))), sql: true, written: m.changed(path.Dir(sqlite))}
-	case m.exists(dir + "/config"), joins, r.id == systems.RKE2, r.use != running && m.exists(dir):
+	case m.exists(dir + "/config"), joins, r.id == distro.RKE2, r.use != running && m.exists(dir):
 		i = m.rancherMember(r, dir, client)
 	default:
 		return install{err: &NotFoundError{
@@ -194,7 +194,7 @@ func (m *machine) rancherServers(r rancherNode) (urls []string) {
 
 func (r rancherNode) onSQLite(dir string) error {
 	instead := command.Textf("to back it up, copy %s and the file token beside that folder", dir)
-	if r.id == systems.K3s {
+	if r.id == distro.K3s {
 		instead = command.Textf("%s; to move to etcd, add \"cluster-init: true\" to %s, and run: %s", instead, r.file, r.system().Restart())
 	}
 	return &NotFoundError{Reason: r.system().Name() + " on this node stores its data in SQLite, not in etcd", Instead: instead}

@@ -11,9 +11,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/systemd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
 // The files of kubespray (roles/etcd/templates) and of Debian's package.
@@ -27,7 +26,7 @@ const (
 // serviceInstalls returns each etcd that runs by itself: those of units, of environment files that no unit reads, and
 // of other processes.
 func (m *machine) serviceInstalls() (all []install) {
-	add := func(unit systemd.Service) {
+	add := func(unit Unit) {
 		if i, ok := m.service(unit); ok {
 			all = append(all, i)
 		}
@@ -43,15 +42,15 @@ func (m *machine) serviceInstalls() (all []install) {
 		env := map[string]string{}
 		if file == debianEnv { // its unit and its init script set these
 			env = map[string]string{"ETCD_NAME": m.node, "ETCD_DATA_DIR": debianData}
-			if len(systemd.Variables(text)) == 0 && !m.exists(debianData) { // the file stays when the package is removed
+			if len(UnitVariables(text)) == 0 && !m.exists(debianData) { // the file stays when the package is removed
 				continue
 			}
 		}
-		maps.Copy(env, systemd.Variables(text))
-		add(systemd.Service{Argv: []string{"etcd"}, Env: env, EnvFiles: []string{file}, Err: err})
+		maps.Copy(env, UnitVariables(text))
+		add(Unit{Argv: []string{"etcd"}, Env: env, EnvFiles: []string{file}, Err: err})
 	}
 	for _, p := range m.processes {
-		i, ok := m.service(systemd.Service{Argv: p.Argv, Env: p.Env(), Dir: p.Dir()})
+		i, ok := m.service(Unit{Argv: p.Argv, Env: p.Env(), Dir: p.Dir()})
 		at := slices.IndexFunc(all, func(other install) bool { return other.DataDir == i.DataDir })
 		switch i.use = running; {
 		case !ok || i.err != nil:
@@ -65,7 +64,7 @@ func (m *machine) serviceInstalls() (all []install) {
 }
 
 // service returns the member that a unit starts, and false if it starts another program.
-func (m *machine) service(unit systemd.Service) (install, bool) {
+func (m *machine) service(unit Unit) (install, bool) {
 	p := process{container: &corev1.Container{Command: m.etcdLine(unit)}, env: unit.Env}
 	if _, ok := p.etcd(); !ok {
 		return install{}, false
@@ -86,9 +85,9 @@ func (m *machine) service(unit systemd.Service) (install, bool) {
 		return install{}, false
 	}
 	name := cmp.Or(s["name"].Value, "default") // etcd server/embed, DefaultName
-	o := outsidePods{id: systems.External, settings: s, dir: unit.Dir, assumed: assume("name", name, "data-dir", name+".etcd"), clients: m.serviceClients(s, unit.Env)}
+	o := outsidePods{id: distro.External, settings: s, dir: unit.Dir, assumed: assume("name", name, "data-dir", name+".etcd"), clients: m.serviceClients(s, unit.Env)}
 	if cert := s["cert-file"].Value; (file == kubesprayEnv || file == kubesprayEventsEnv) && (strings.HasPrefix(path.Base(cert), "member-") || strings.HasPrefix(cert, "/etc/ssl/etcd/")) {
-		o.id = systems.Kubespray
+		o.id = distro.Kubespray
 	}
 	if m.exists("/etc/kubernetes/kubelet.conf") || m.exists(kubeletConfig) {
 		o.node = m.node
@@ -108,7 +107,7 @@ func (m *machine) service(unit systemd.Service) (install, bool) {
 }
 
 // etcdLine returns the command line of a unit. If a script of the unit starts etcd, it returns one that has the script.
-func (m *machine) etcdLine(unit systemd.Service) []string {
+func (m *machine) etcdLine(unit Unit) []string {
 	if path.Base(unit.Argv[0]) == "etcd-events" { // kubespray's script that runs it in Docker, with the node's paths
 		return append([]string{"etcd"}, unit.Argv[1:]...)
 	}

@@ -13,9 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 const (
@@ -44,7 +42,7 @@ func (m *machine) manifestDirs() []string {
 		StaticPodPath string `json:"staticPodPath"`
 	}
 	data, err := m.read(kubeletConfig)
-	if err == nil && safeyaml.Unmarshal(data, &kubelet) == nil && kubelet.StaticPodPath != "" &&
+	if err == nil && input.UnmarshalYAML(data, &kubelet) == nil && kubelet.StaticPodPath != "" &&
 		filepath.Clean(kubelet.StaticPodPath) != kubeadmManifests {
 		dirs = append([]string{kubelet.StaticPodPath}, dirs...)
 	}
@@ -103,7 +101,7 @@ func onePerPod(manifests []manifest) (kept []manifest, notes []string) {
 // readManifest reads a static pod, and adds what the kubelet adds: the namespace, the node's name, and the
 // annotation of static pods (kubelet/config/common.go, applyDefaults).
 func (d disk) readManifest(name, node string) (*manifest, error) {
-	pod, err := staticpod.Read(d.at(name))
+	pod, err := ReadStaticPod(d.at(name))
 	if err != nil {
 		return nil, err
 	}

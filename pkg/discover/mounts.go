@@ -23,7 +23,7 @@ type file struct {
 
 // mounted returns a client certificate from the Secrets that an etcd pod mounts. It tries the one that row
 // knows, then the server's certificate, then all others. The certificate must be valid for clients.
-func (r secretReader) mounted(ctx context.Context, cluster Cluster, row distro) (*Secret, error) {
+func (r secretReader) mounted(ctx context.Context, cluster Cluster, row distroRow) (*Secret, error) {
 	pod, container, err := r.somePod(ctx, cluster)
 	if err != nil {
 		return nil, err

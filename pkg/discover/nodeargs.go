@@ -9,13 +9,13 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
 // nodeArgs are the flags of a server of k3s or RKE2, with those from its config files, and its variables. The node's
 // kubelet can write them, so they never choose a path.
 type nodeArgs struct {
-	flags argv.Flags
+	flags command.ProgramFlags
 	env   map[string]string // without the prefix K3S_ or RKE2_
 }
 
@@ -26,7 +26,7 @@ func readNodeArgs(node *corev1.Node) (nodeArgs, bool) {
 		if node == nil || json.Unmarshal([]byte(node.Annotations[program+".io/node-args"]), &words) != nil {
 			continue
 		}
-		args, env := nodeArgs{flags: argv.Parse(argv.JoinPassed(words)), env: map[string]string{}}, map[string]string{}
+		args, env := nodeArgs{flags: command.ParseFlags(command.JoinPassed(words)), env: map[string]string{}}, map[string]string{}
 		_ = json.Unmarshal([]byte(node.Annotations[program+".io/node-env"]), &env) // it is optional
 		for name, value := range env {
 			args.env[strings.TrimPrefix(name, strings.ToUpper(program)+"_")] = value
@@ -58,7 +58,7 @@ func (a nodeArgs) passed(name string) (flags []option) {
 		if f.Name != name || !strings.Contains(f.Value, "=") {
 			continue
 		}
-		for _, inner := range argv.Passed([]string{f.Value}) {
+		for _, inner := range command.Passed([]string{f.Value}) {
 			flags = append(flags, option{inner.Name, inner.Value})
 		}
 	}

@@ -7,7 +7,7 @@ const openshiftNamespace = "openshift-etcd"
 // openshift is the static pod of the cluster-etcd-operator. A shell script contains etcd's flags, all
 // containers have the same environment, and one of them, etcdctl, exists only for kubectl exec
 // (bindata/etcd/pod.gotpl.yaml, pkg/etcdenvvar/etcd_env.go).
-func openshift() distro {
+func openshift() distroRow {
 	row := generic()
 	row.id = "openshift"
 	row.controlPlane = true

@@ -9,7 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	systems "github.com/kubectl-etcd/kubectl-etcd/internal/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
 // rke2ConfigPath is the path of etcd's config file in RKE2's data directory.
@@ -18,7 +18,7 @@ const rke2ConfigPath = "/server/db/etcd/config"
 // rke2 is a static pod with kubeadm's labels. Its settings are in a file on the node's disk
 // (pkg/executor/staticpod/staticpod.go, pkg/podtemplate/spec.go). We use the file's default values
 // (k3s pkg/etcd/etcd.go).
-func rke2() distro {
+func rke2() distroRow {
 	row := kubeadm()
 	row.id = "rke2"
 	row.container = func(pod *corev1.Pod) *corev1.Container {
@@ -48,7 +48,7 @@ func rke2() distro {
 				servers = append(servers, *node)
 			}
 		}
-		return rancherOwner(systems.RKE2, servers)
+		return rancherOwner(distro.RKE2, servers)
 	}
 	return row
 }

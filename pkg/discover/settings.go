@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/systemd"
 )
 
 // Settings are etcd's settings by name of the flag, for example "quota-backend-bytes". As in etcd, flags
@@ -59,7 +57,7 @@ func readSettings(p process) Settings {
 // EnvSettings returns the settings in the text of an environment file, such as kubespray's /etc/etcd.env.
 func EnvSettings(text []byte) Settings {
 	settings := Settings{}
-	settings.addEnv(systemd.Variables(text), FromEnv)
+	settings.addEnv(UnitVariables(text), FromEnv)
 	return settings.orFile(nil)
 }
 

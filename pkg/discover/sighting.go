@@ -10,19 +10,19 @@ import (
 
 // sighting is an etcd pod that was found, with the row that fits it.
 type sighting struct {
-	row    *distro
+	row    *distroRow
 	object *corev1.Pod
 	pod    Pod
 }
 
 // candidate is an etcd pod before describe has read its settings.
 type candidate struct {
-	row     *distro
+	row     *distroRow
 	process process
 }
 
 // describe collects everything that the pod shows about its etcd.
-func describe(row *distro, p process) sighting {
+func describe(row *distroRow, p process) sighting {
 	object, container := p.pod, p.container
 	settings := row.settings(p)
 	serves := row.serving(p, settings)

@@ -9,7 +9,7 @@ import (
 // vcluster is the StatefulSet that the vcluster chart creates if the virtual cluster's backing store is
 // deploy.etcd (chart/templates/etcd-statefulset.yaml). An etcd that is embedded in the virtual cluster's own
 // pod can't be found.
-func vcluster() distro {
+func vcluster() distroRow {
 	row := generic()
 	row.id = "vcluster"
 	row.container = func(pod *corev1.Pod) *corev1.Container {

@@ -12,8 +12,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/partial"
 )
 
 // File is a file that is being written. Until Commit, it is a temporary file in the same
@@ -43,8 +41,8 @@ func Create(path string, overwrite bool) (*File, error) {
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
-	partial.Sweep(path)
-	if file, err := partial.UnnamedFor(path); err == nil {
+	SweepPartial(path)
+	if file, err := UnnamedFor(path); err == nil {
 		WriteBack(file) // it ends when the file is closed
 		return &File{path: path, overwrite: overwrite, file: file}, nil
 	}
@@ -53,7 +51,7 @@ func Create(path string, overwrite bool) (*File, error) {
 
 // createNamed is Create where every file needs a name.
 func createNamed(path string, overwrite bool) (*File, error) {
-	file, err := partial.Create(path)
+	file, err := CreatePartial(path)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, cause(err))
 	}
@@ -64,7 +62,7 @@ func createNamed(path string, overwrite bool) (*File, error) {
 // Temp returns a path by which this process can open the temporary file, until Commit or Discard.
 func (f *File) Temp() string {
 	if f.temp == "" && f.file != nil {
-		return partial.Path(f.file)
+		return PartialPath(f.file)
 	}
 	return f.temp
 }
@@ -121,7 +119,7 @@ func (f *File) publishUnnamed(file *os.File) error {
 	if f.overwrite { // a link replaces nothing
 		name = file.Name()
 	}
-	if err := partial.Link(file, name); err != nil {
+	if err := LinkPartial(file, name); err != nil {
 		return err
 	}
 	err := file.Sync() // the count of its links is not a part of the folder

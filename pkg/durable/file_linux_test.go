@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/partial"
 )
 
 // TestFullDisk writes to /dev/full, which always reports ENOSPC.
@@ -26,7 +24,7 @@ func TestFullDisk(t *testing.T) {
 func TestUnfinishedFileHasNoName(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "f")
-	probe, err := partial.Unnamed(path)
+	probe, err := Unnamed(path)
 	if err != nil {
 		t.Skipf("this file system has no files without a name: %v", err)
 	}

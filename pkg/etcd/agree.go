@@ -14,7 +14,7 @@ import (
 var ErrOutvoted = errors.New("it has other data than the majority")
 
 // Agreement says whether a member's data fits that of the others. This file finds lost and additional writes, by revisions.
-// Members with equal revisions may still differ, which package internal/etcd/hashes finds.
+// Members with equal revisions may still differ, which package pkg/etcd/hashes finds.
 type Agreement string
 
 // The agreements.

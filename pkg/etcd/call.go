@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // callError is the error of a gRPC call. Its text is the member's error or, if the member didn't answer, the

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // maxError is the maximum length of the error in a row, in bytes.
@@ -39,7 +39,7 @@ func describe(r *reading) string {
 
 // explainShortly describes err in a few words, with the cause that the user can do something about.
 func explainShortly(err error, timeout time.Duration) string {
-	switch cause := dial.Cause(err); {
+	switch cause := deadline.DialCause(err); {
 	case errors.Is(err, context.Canceled):
 		return "interrupted"
 	case cause != "":

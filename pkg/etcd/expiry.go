@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -124,7 +123,7 @@ func (j *judgement) judgeCertificates(members []MemberView, now time.Time) {
 		said[text] = true
 		if level != LevelOK {
 			j.add(AtRisk, level, command.Textf("renew it; on a kubeadm node: kubeadm certs renew all"), "%s", text)
-			j.about(topic.Certificate)
+			j.about(TopicCertificate)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func page(t *testing.T, text string) *Metrics {
+func testPage(t *testing.T, text string) *Metrics {
 	t.Helper()
 	m, err := ReadMetrics(strings.NewReader(text), time.Time{})
 	if err != nil {
@@ -34,7 +34,7 @@ c{code="Internal",type="unary"} 5
 `
 
 func TestQuantile(t *testing.T) {
-	m := page(t, twoSeries)
+	m := testPage(t, twoSeries)
 	tests := []struct {
 		name   string
 		q      float64
@@ -53,21 +53,21 @@ func TestQuantile(t *testing.T) {
 			t.Errorf("%s: %+v, %t, want %v of %d", test.name, got, ok, test.want, test.count)
 		}
 	}
-	earlier := page(t, strings.ReplaceAll(twoSeries, `to="b"`, `to="c"`)) // there was no series for b yet
+	earlier := testPage(t, strings.ReplaceAll(twoSeries, `to="b"`, `to="c"`)) // there was no series for b yet
 	if got, ok := m.Quantile(0.5, earlier, "h", "to", "b"); !ok || got.Count != 10 {
 		t.Errorf("since before the series was: %+v, %t", got, ok)
 	}
-	half := page(t, strings.ReplaceAll(twoSeries, "} 10", "} 4"))
+	half := testPage(t, strings.ReplaceAll(twoSeries, "} 10", "} 4"))
 	if got, ok := m.Quantile(0.5, half, "h", "to", "b"); !ok || got.Count != 6 || got.Value != 1.5 {
 		t.Errorf("since then: %+v, %t", got, ok)
 	}
-	restarted := page(t, strings.ReplaceAll(twoSeries, "} 10", "} 99"))
+	restarted := testPage(t, strings.ReplaceAll(twoSeries, "} 10", "} 99"))
 	if got, ok := m.Quantile(0.5, restarted, "h"); !ok || got.Count != 20 {
 		t.Errorf("after a restart: %+v, %t", got, ok)
 	}
 	// The previous process had more slow observations, but fewer fast ones than this one.
-	slow := page(t, "# TYPE h histogram\nh_bucket{le=\"1\"} 10\nh_bucket{le=\"2\"} 19\nh_bucket{le=\"4\"} 19\nh_bucket{le=\"+Inf\"} 30\nh_count 30\n")
-	quick := page(t, "# TYPE h histogram\nh_bucket{le=\"1\"} 20\nh_bucket{le=\"2\"} 20\nh_bucket{le=\"4\"} 20\nh_bucket{le=\"+Inf\"} 20\nh_count 20\n")
+	slow := testPage(t, "# TYPE h histogram\nh_bucket{le=\"1\"} 10\nh_bucket{le=\"2\"} 19\nh_bucket{le=\"4\"} 19\nh_bucket{le=\"+Inf\"} 30\nh_count 30\n")
+	quick := testPage(t, "# TYPE h histogram\nh_bucket{le=\"1\"} 20\nh_bucket{le=\"2\"} 20\nh_bucket{le=\"4\"} 20\nh_bucket{le=\"+Inf\"} 20\nh_count 20\n")
 	if got, ok := quick.Quantile(0.99, slow, "h"); !ok || got.Count != 20 || got.Value > 1 {
 		t.Errorf("after a restart, of a process that was slow: %+v, %t", got, ok)
 	}
@@ -77,14 +77,14 @@ func TestQuantile(t *testing.T) {
 	if _, ok := m.Quantile(0.5, nil, "none"); ok {
 		t.Error("there is a quantile of no histogram")
 	}
-	beyond := page(t, "# TYPE h histogram\nh_bucket{le=\"1\"} 0\nh_bucket{le=\"+Inf\"} 9\nh_sum 90\nh_count 9\n")
+	beyond := testPage(t, "# TYPE h histogram\nh_bucket{le=\"1\"} 0\nh_bucket{le=\"+Inf\"} 9\nh_sum 90\nh_count 9\n")
 	if got, ok := beyond.Quantile(0.5, nil, "h"); !ok || got.Value != 1 {
 		t.Errorf("above all edges: %+v, %t", got, ok)
 	}
 }
 
 func TestMetricValues(t *testing.T) {
-	m := page(t, twoSeries)
+	m := testPage(t, twoSeries)
 	if v, ok := m.Value("c", "code", "OK"); !ok || v != 7 {
 		t.Errorf("c of OK is %v, %t", v, ok)
 	}

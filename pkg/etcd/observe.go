@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 )
 
 // DefaultQuota is etcd's quota if quota-backend-bytes is 0 (server/v3 storage.DefaultQuotaBytes).
@@ -142,8 +142,8 @@ func compose(readings []reading, at time.Time) Overview {
 		views[i] = row.view(alarms, highest)
 		if row.reading == nil && !views[i].unstarted() && readings[0].source.Given {
 			views[i].NotAsked, views[i].Error = true, "not among the endpoints"
-			if dial.Confined(*row.member, list, func(m Member) []string { return m.ClientURLs }) {
-				views[i].Err, views[i].Error = dial.ErrOwnMachine, dial.ErrOwnMachine.Error()
+			if deadline.Confined(*row.member, list, func(m Member) []string { return m.ClientURLs }) {
+				views[i].Err, views[i].Error = deadline.ErrOwnMachine, deadline.ErrOwnMachine.Error()
 			}
 		}
 	}
@@ -180,7 +180,7 @@ func (r row) view(alarms map[ID][]string, highest map[ID]uint64) MemberView {
 	v.Quota = cmp.Or(quotaOf(v.Status), r.reading.quota, source.Quota)
 	v.Alarms = v.alarmsIn(alarms)
 	v.Error, v.Err = describe(r.reading), r.reading.err
-	if errors.Is(v.Err, context.DeadlineExceeded) && dial.Cause(v.Err) == "" {
+	if errors.Is(v.Err, context.DeadlineExceeded) && deadline.DialCause(v.Err) == "" {
 		v.waited = r.reading.timeout
 	}
 	if v.Status != nil {

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // readPatiently is read, but tells a slow etcdctl from a silent member. On a busy node, starting the process can take
@@ -45,11 +45,11 @@ func (c *Ctl) readBesidePage(ctx context.Context, source Source, timeout time.Du
 // slowCtlError is the timeout of etcdctl beside a member that is healthy by its own page.
 type slowCtlError struct{ error }
 
-func (e slowCtlError) Unwrap() []error { return []error{e.error, dial.ErrSlowCtl} }
+func (e slowCtlError) Unwrap() []error { return []error{e.error, deadline.ErrSlowCtl} }
 
 // HiddenByCtl reports whether the member has no status only because etcdctl in its pod is too slow. It is known to run.
 func (v MemberView) HiddenByCtl() bool {
-	return errors.Is(v.Err, dial.ErrSlowCtl)
+	return errors.Is(v.Err, deadline.ErrSlowCtl)
 }
 
 // Hidden reports whether the member has no status for a reason that does not show it to be down. [PastKubelet] is the

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -165,5 +164,5 @@ type Verdict struct {
 	// Alternatives are what to try, in this order, if Fix is not possible or doesn't help.
 	Alternatives []command.Text `json:"alternatives,omitempty"`
 	// Topic is what Summary is about.
-	Topic topic.Topic `json:"-"`
+	Topic Topic `json:"-"`
 }

@@ -14,7 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // TimeReads measures n small reads of each kind through the member, and returns their durations sorted.
@@ -31,7 +31,7 @@ func (c *Client) TimeReads(ctx context.Context, n int, limit time.Duration) (lin
 			var asked time.Duration
 			if asked, err = c.timeRead(ctx, limit, false); err == nil {
 				linearizable, serializable = append(linearizable, asked), append(serializable, own)
-				_ = wait.Sleep(ctx, rand.N(asked+1))
+				_ = deadline.Sleep(ctx, rand.N(asked+1))
 				continue
 			}
 		}
@@ -49,7 +49,7 @@ func (c *Client) TimeReads(ctx context.Context, n int, limit time.Duration) (lin
 }
 
 // Sleep waits for d. It returns false if ctx has ended, even if d has passed too.
-func Sleep(ctx context.Context, d time.Duration) bool { return wait.Sleep(ctx, d) == nil }
+func Sleep(ctx context.Context, d time.Duration) bool { return deadline.Sleep(ctx, d) == nil }
 
 func (c *Client) timeRead(ctx context.Context, limit time.Duration, serializable bool) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)

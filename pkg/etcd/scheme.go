@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // answers reports whether the member answers a probe on a new connection. etcd closes a connection with the wrong scheme

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 )
 
 // writeFate is what becomes of writes through a member that serves reads.
@@ -92,5 +90,5 @@ func (j *judgement) judgeWrites(members []MemberView) {
 	default:
 		j.add(Down, LevelCritical, seeHealth, text)
 	}
-	j.about(topic.Skipping)
+	j.about(TopicSkipping)
 }

@@ -11,10 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/topic"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 const (
@@ -49,7 +48,7 @@ func judge(o Overview) Verdict {
 // CompletedBy fills in the members that were not asked from rows that other machines have read, and judges the result.
 // It returns o itself unless all members are healthy then, and etcd answers writes.
 func (o Overview) CompletedBy(rows []MemberView) Overview {
-	if !slices.ContainsFunc(o.Members, func(m MemberView) bool { return m.NotAsked }) || o.Verdict.Topic == topic.Skipping {
+	if !slices.ContainsFunc(o.Members, func(m MemberView) bool { return m.NotAsked }) || o.Verdict.Topic == TopicSkipping {
 		return o
 	}
 	members := slices.Clone(o.Members)
@@ -78,7 +77,7 @@ var (
 
 // askAll returns how to ask the members that were not asked.
 func askAll(members []MemberView) command.Text {
-	if slices.ContainsFunc(members, func(m MemberView) bool { return errors.Is(m.Err, dial.ErrOwnMachine) }) {
+	if slices.ContainsFunc(members, func(m MemberView) bool { return errors.Is(m.Err, deadline.ErrOwnMachine) }) {
 		return command.Textf("each member serves only its own machine, so log in to each, and run there as root: %s",
 			rerun.Elsewhere{Command: command.New(command.Nothing, "status", "--on-node")})
 	}
@@ -105,15 +104,15 @@ type problem struct {
 	level Level
 	text  string
 	fix   command.Text
-	topic topic.Topic
+	topic Topic
 }
 
 func (j *judgement) add(state State, level Level, fix command.Text, format string, args ...any) {
-	j.problems = append(j.problems, problem{state, level, fmt.Sprintf(format, args...), fix, topic.Other})
+	j.problems = append(j.problems, problem{state, level, fmt.Sprintf(format, args...), fix, TopicOther})
 }
 
 // about sets the topic of the problem that was added last.
-func (j *judgement) about(t topic.Topic) { j.problems[len(j.problems)-1].topic = t }
+func (j *judgement) about(t Topic) { j.problems[len(j.problems)-1].topic = t }
 
 // urgency is the order of states in which conclude chooses the main problem. Later ones are usually
 // consequences of earlier ones.
@@ -319,7 +318,7 @@ func (j *judgement) judgeAlarms(o Overview) {
 		case "CORRUPT":
 			j.add(AtRisk, LevelCritical, command.Textf("find the member that differs: %s", command.New(command.Cluster, "health", "--check", "H20,H40", "--deep")),
 				"members hold different data (alarm CORRUPT: %s)", who)
-			j.about(topic.Corrupt)
+			j.about(TopicCorrupt)
 		default:
 			j.add(AtRisk, LevelCritical, seeHealth, "the alarm %s is raised (%s)", alarm, who)
 		}
@@ -393,12 +392,12 @@ func (j *judgement) judgeMembers(members []MemberView) {
 	}
 	if j.Healthy < j.Quorum {
 		j.add(Degraded, LevelWarning, seeHealth, "there is quorum, but %s can't be reached from here", strings.Join(down, " and "))
-		j.about(topic.Silent)
+		j.about(TopicSilent)
 		return
 	}
 	j.add(Degraded, LevelWarning, command.Textf("start etcd on %s, or replace it: %s", down[0], command.New(command.Cluster, "member", "replace", down[0])),
 		"%s", describeSilent(silent))
-	j.about(topic.Silent)
+	j.about(TopicSilent)
 }
 
 // describeSilent says which members without a status are down, and for which only our time ran out.
@@ -433,7 +432,7 @@ func (j *judgement) judgeQuota(m MemberView) {
 	if m.Quota > maxQuota {
 		j.add(Attention, LevelWarning, command.Textf("set --quota-backend-bytes=8589934592 in /etc/kubernetes/manifests/etcd.yaml (kubeadm) on its node"),
 			"%s has a quota of %.1f GiB, more than the 8 GiB that etcd is made for", m.Name, float64(m.Quota)/(1<<30))
-		j.about(topic.LargeQuota)
+		j.about(TopicLargeQuota)
 	}
 }
 

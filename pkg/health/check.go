@@ -7,9 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
@@ -44,16 +42,16 @@ func (c Check) remedyAt(site advice.Site) command.Text {
 }
 
 // observed returns what the rules of status judge. Other programs can't fill Observation, so it is then made from the facts.
-func (f *Facts) observed() *cluster.Observation {
+func (f *Facts) observed() *Observation {
 	if f.Observation != nil && len(f.Observation.Members) > 0 {
 		return f.Observation
 	}
 	through := f.throughKubernetes()
-	return &cluster.Observation{Overview: f.Overview, System: f.System, Kubernetes: through, Kubeadm: through && f.Kubernetes.Serves == mainEtcd}
+	return &Observation{Overview: f.Overview, System: f.System, Kubernetes: through, Kubeadm: through && f.Kubernetes.Serves == mainEtcd}
 }
 
 func (c Check) run(facts *Facts, limits Limits) Result {
-	o := outcome{level: Unmeasured, site: rules.SiteOf(facts.observed())}
+	o := outcome{level: Unmeasured, site: SiteOf(facts.observed())}
 	c.judge(facts, limits, &o)
 	o.weighDoubts(facts, c.ID)
 	result := Result{

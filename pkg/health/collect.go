@@ -9,10 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/handmade"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 )
 
 // timedReads is how many reads of each kind are measured through a member (H33 in docs/checks.md).
@@ -38,9 +37,9 @@ type Sources struct {
 	Archive           func(ctx context.Context) Fact[Archive]
 	Now               func() time.Time
 	// HandMade compares the control plane's pods with kubeadm's config. It may be nil.
-	HandMade func(ctx context.Context) Fact[[]handmade.Edits]
+	HandMade func(ctx context.Context) Fact[[]HandEdits]
 	// Snapshots lists the snapshots that the distribution takes by itself. It may be nil.
-	Snapshots func(ctx context.Context) Fact[native.Set]
+	Snapshots func(ctx context.Context) Fact[source.NativeSet]
 	// Overview takes the place of [etcd.Observe]. It may be nil.
 	Overview func(ctx context.Context) etcd.Overview
 }

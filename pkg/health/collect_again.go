@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -39,7 +39,7 @@ func (s Sources) measureAgain(ctx context.Context, began time.Time, members []Me
 // request began, because the second takes as long to reach a distant member.
 func (s Sources) sample(ctx context.Context, began time.Time, source Source, m *Member) {
 	m.Before = m.Now
-	if !m.Now.Known() || wait.Sleep(ctx, max(time.Until(began.Add(s.Sample)), time.Until(m.Now.Value.At.Add(s.Sample/2)))) != nil {
+	if !m.Now.Known() || deadline.Sleep(ctx, max(time.Until(began.Add(s.Sample)), time.Until(m.Now.Value.At.Add(s.Sample/2)))) != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
@@ -49,7 +49,7 @@ func (s Sources) sample(ctx context.Context, began time.Time, source Source, m *
 
 func (s Sources) sampleKubernetes(ctx context.Context, k *Kubernetes) {
 	k.Before = k.Metrics
-	if k.Again == nil || !k.Metrics.Known() || wait.Sleep(ctx, time.Until(k.Metrics.Value.At.Add(s.Sample))) != nil {
+	if k.Again == nil || !k.Metrics.Known() || deadline.Sleep(ctx, time.Until(k.Metrics.Value.At.Add(s.Sample))) != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
@@ -60,7 +60,7 @@ func (s Sources) sampleKubernetes(ctx context.Context, k *Kubernetes) {
 // settle requests the status two more times, unless the member didn't answer before.
 func (s Sources) settle(ctx context.Context, source Source, m *Member) {
 	for range 2 {
-		if len(m.Statuses) == 0 || wait.Sleep(ctx, settleEvery) != nil {
+		if len(m.Statuses) == 0 || deadline.Sleep(ctx, settleEvery) != nil {
 			return
 		}
 		bounded, cancel := context.WithTimeout(ctx, s.Timeout)

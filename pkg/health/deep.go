@@ -8,10 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/objects"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/hashes"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
@@ -73,7 +72,7 @@ func leaderLast(members []Member) []int {
 	for i := range indexes {
 		indexes[i] = i
 	}
-	slices.SortStableFunc(indexes, func(a, b int) int { return order.FalseFirst(members[a].View.Leads(), members[b].View.Leads()) })
+	slices.SortStableFunc(indexes, func(a, b int) int { return parallel.FalseFirst(members[a].View.Leads(), members[b].View.Leads()) })
 	return indexes
 }
 
@@ -116,7 +115,7 @@ func provider(value []byte) string {
 
 // Largest returns the largest objects below prefix, and the number of keys of each resource.
 func Largest(ctx context.Context, client *etcd.Client, prefix string) (Fact[[]Object], Fact[map[string]int64]) {
-	survey, err := objects.Read(ctx, client, prefix)
+	survey, err := etcd.ReadObjects(ctx, client, prefix)
 	if err != nil {
 		return Unknown[[]Object](shortReason(ctx, err)), Unknown[map[string]int64](shortReason(ctx, err))
 	}

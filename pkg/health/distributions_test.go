@@ -7,9 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/handmade"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -17,7 +16,7 @@ var systems = []distro.ID{distro.RKE2, distro.K3s, distro.Kubespray, distro.Exte
 
 // become turns the facts of kubeadm into those of a distribution.
 func become(f *Facts, id distro.ID) {
-	f.System, f.HandMade = distro.System{ID: id}, Known[[]handmade.Edits](nil)
+	f.System, f.HandMade = distro.System{ID: id}, Known[[]HandEdits](nil)
 	for i := range f.Members {
 		m := &f.Members[i]
 		if f.System.Podless() && m.Pod != nil {

@@ -5,13 +5,11 @@ import (
 	"context"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/handmade"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 )
 
 // Fact is a measured value, or the reason why it could not be measured.
@@ -46,13 +44,13 @@ type Facts struct {
 	NodeAgents []Agent
 	Deep       bool // expensive measurements were done, too
 	// HandMade is what kubeadm upgrade would drop from each pod of the control plane.
-	HandMade Fact[[]handmade.Edits]
+	HandMade Fact[[]HandEdits]
 	// Snapshots are those that the distribution takes by itself.
-	Snapshots Fact[native.Set]
+	Snapshots Fact[source.NativeSet]
 	// System is the distribution whose files and commands the fixes name. If it is zero, they name kubeadm's.
 	System distro.System
 	// Observation is what kubectl etcd status judges. The checks defer to what is found there. It may be nil.
-	Observation *cluster.Observation
+	Observation *Observation
 }
 
 // Member has the facts of a member, or of an etcd pod that is not in the member list.

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -95,7 +94,7 @@ type Report struct {
 // rules raise the report's level only for an etcd that doesn't answer.
 func Judge(facts *Facts, checks []Check, limits Limits) Report {
 	report := Report{At: facts.At, Sample: facts.Sample, Level: Unmeasured, Counts: map[Level]int{}, NotApplicable: map[string]string{}}
-	var judged []rules.Check
+	var judged []RuleCheck
 	for _, check := range checks {
 		if why := facts.inapplicable(check); why != "" {
 			report.NotApplicable[check.ID] = why
@@ -103,7 +102,7 @@ func Judge(facts *Facts, checks []Check, limits Limits) Report {
 		}
 		result := check.run(facts, limits)
 		level := cmp.Or(map[Level]etcd.Level{Warning: etcd.LevelWarning, Critical: etcd.LevelCritical}[result.Level], etcd.LevelOK)
-		judged = append(judged, rules.Check{ID: rules.ID(check.ID), Level: level, Text: result.Summary, Fix: result.Remedy, Deep: facts.Deep})
+		judged = append(judged, RuleCheck{ID: RuleID(check.ID), Level: level, Text: result.Summary, Fix: result.Remedy, Deep: facts.Deep})
 		report.Results = append(report.Results, result)
 		report.Counts[result.Level]++
 		if result.Level.AtLeast(report.Level) {
@@ -113,9 +112,9 @@ func Judge(facts *Facts, checks []Check, limits Limits) Report {
 	slices.SortStableFunc(report.Results, func(a, b Result) int {
 		return cmp.Or(b.Level.rank()-a.Level.rank(), cmp.Compare(a.ID, b.ID))
 	})
-	all := rules.Evaluate(facts.observed(), judged...)
+	all := Evaluate(facts.observed(), judged...)
 	for i, result := range report.Results {
-		found := all.Of(rules.ID(result.ID))
+		found := all.Of(RuleID(result.ID))
 		report.Results[i].Remedy, report.Results[i].Evidence = found.Fix, append(result.Evidence, found.Causes...)
 	}
 	first := all[0]

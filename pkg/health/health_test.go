@@ -7,9 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/objects"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/handmade"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -160,7 +157,7 @@ func healthy(n int) *Facts {
 	facts := &Facts{At: noon, Sample: 10 * time.Second, Deep: true}
 	facts.Kubernetes = healthyKubernetes()
 	watchServer(facts.Kubernetes)
-	facts.HandMade = Known([]handmade.Edits{{Part: "etcd", Node: "node0"}})
+	facts.HandMade = Known([]HandEdits{{Part: "etcd", Node: "node0"}})
 	facts.Archive = Known(Archive{
 		Location: "/backup", LastBase: noon.Add(-10 * time.Minute), LastCapture: noon.Add(-5 * time.Second), LastVerify: noon.Add(-time.Hour),
 	})
@@ -172,7 +169,7 @@ func healthy(n int) *Facts {
 		facts.Members = append(facts.Members, healthyMember(list, i))
 	}
 	facts.Overview = overview(facts.Members)
-	facts.Observation = &cluster.Observation{Etcdctl: []string{"etcdctl"}, Objects: cluster.Known(objects.Survey{Decoded: 40})}
+	facts.Observation = &Observation{Etcdctl: []string{"etcdctl"}, Objects: SeenAs(etcd.ObjectSurvey{Decoded: 40})}
 	return facts
 }
 

@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )

@@ -1,7 +1,7 @@
 package health
 
 import (
-	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // Unit is the unit of a limit.

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 )
@@ -16,13 +14,13 @@ import (
 func TestEveryCheckSurvivesARecording(t *testing.T) {
 	t.Parallel()
 	health.EachCase(t, func(name string, check health.Check, facts *health.Facts) {
-		facts.Observation = cmp.Or(facts.Observation, &cluster.Observation{})
+		facts.Observation = cmp.Or(facts.Observation, &health.Observation{})
 		facts.Observation.Verdict.Level = etcd.LevelOK
-		text, err := recording.Marshal(recording.Recording{Clusters: []recording.Cluster{{Facts: *facts}}})
+		text, err := health.MarshalRecording(health.Recording{Clusters: []health.RecordedCluster{{Facts: *facts}}})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		read, _, err := recording.Read(bytes.NewReader(text))
+		read, _, err := health.ReadRecording(bytes.NewReader(text))
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

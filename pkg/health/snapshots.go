@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // judgeSnapshots judges the snapshots that k3s or RKE2 takes by itself, and reports whether there are any, or may be. If
@@ -24,7 +24,7 @@ func (f *Facts) judgeSnapshots(other bool, limits Limits, o *outcome) (counted b
 		return false
 	}
 	newest := set.Snapshots[0]
-	v, due := limits.timely().Judge(timely.Backup{Newest: newest.Time, Every: set.Every}, f.At), "none is scheduled"
+	v, due := limits.timely().Judge(store.Backup{Newest: newest.Time, Every: set.Every}, f.At), "none is scheduled"
 	if set.Every > 0 {
 		due = "one is due every " + inWords(set.Every)
 	}
@@ -33,7 +33,7 @@ func (f *Facts) judgeSnapshots(other bool, limits Limits, o *outcome) (counted b
 	case other:
 		o.shows("%s", text)
 		return true
-	case v.State == timely.WrongClock:
+	case v.State == store.WrongClock:
 		o.warn("%s took a snapshot at %s, which is in the future: a clock is wrong, and how old it is can't be known", set.Maker(), newest.Time.UTC().Format(time.RFC3339))
 		o.fix("set the clocks of this machine and of the servers: timedatectl set-ntp true")
 		return true

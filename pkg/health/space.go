@@ -8,8 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/rules"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -309,7 +308,7 @@ func judgeQuota(f *Facts, limits Limits, o *outcome) {
 			o.fixSummary("give the node of %s more than %s of memory", m.Name(), etcd.Size(m.Value))
 		}
 	}
-	if o.remedy.IsZero() && slices.ContainsFunc(f.Members, func(m Member) bool { return rules.NeedsLargeQuota(m.View) }) {
+	if o.remedy.IsZero() && slices.ContainsFunc(f.Members, func(m Member) bool { return NeedsLargeQuota(m.View) }) {
 		o.advise(advice.Shrink())
 	}
 	if slices.ContainsFunc(quotas, func(m reading[int64]) bool { return m.Pod != nil && m.Pod.NodeMemory > 0 }) {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 )
 
 // kubeCompacts is the default of kube-apiserver's --etcd-compaction-interval.

@@ -3,9 +3,9 @@ package health
 import (
 	"cmp"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // wiringChecks returns the checks of Kubernetes: how the API servers use etcd, what they store, and
@@ -84,7 +84,7 @@ func wiringChecks() []Check {
 }
 
 func wiringLimits() []Limit {
-	usual := timely.Default()
+	usual := store.DefaultLateLimits()
 	const hour = 3600
 	return []Limit{
 		{"events-share", 0.5, Share, "H51", Info, "ours"},

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/native"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 )
 
 func healthyWiringMetrics() string {
@@ -445,7 +445,8 @@ func backupsCases() []checkCase {
 	own := func(location string, age, every time.Duration, also ...func(*Facts)) func(*Facts) {
 		return func(f *Facts) {
 			jobs()(f)
-			f.Snapshots = Known(native.Set{Distro: "k3s", Every: every, Snapshots: []native.Snapshot{{Node: "node0", Location: location, Time: f.At.Add(-age)}}})
+			f.Snapshots = Known(source.NativeSet{Distro: "k3s", Every: every, Snapshots: []source.NativeSnapshot{{Node: "node0",
+				Location: location, Time: f.At.Add(-age)}}})
 			for _, change := range also {
 				change(f)
 			}
@@ -463,7 +464,7 @@ func backupsCases() []checkCase {
 		{id: "H57", name: "k3s's on this node", change: own("/a", time.Hour, halfDay, withoutKubernetes), level: OK, says: "on the disk of node0"},
 		{id: "H57", name: "k3s's can't be listed", level: Unmeasured, says: "403", change: func(f *Facts) {
 			jobs()(f)
-			f.Snapshots = Unknown[native.Set]("403")
+			f.Snapshots = Unknown[source.NativeSet]("403")
 		}},
 		{id: "H57", name: "followed", change: resize(3), level: OK, says: "in archive /backup is from 5s ago"},
 		{id: "H57", name: "a day late", change: captured(26 * time.Hour), level: Warning, says: "26h0m ago", fix: "start it again: kubectl etcd backup --follow"},

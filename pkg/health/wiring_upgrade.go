@@ -4,8 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/handmade"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -55,7 +54,7 @@ func judgeHandMade(f *Facts, _ Limits, o *outcome) {
 }
 
 // placesFor returns where kubeadm's config takes the edits of a pod.
-func placesFor(e handmade.Edits) (places []string) {
+func placesFor(e HandEdits) (places []string) {
 	section := map[string]string{"kube-apiserver": "apiServer", "kube-controller-manager": "controllerManager", "kube-scheduler": "scheduler", "etcd": "etcd.local"}[e.Part]
 	if e.Flags != nil {
 		places = append(places, section+".extraArgs")

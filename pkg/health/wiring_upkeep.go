@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/timely"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // judgeBackups judges the given archive, and the agents. Without an archive, it judges the backup jobs in the cluster too.
@@ -37,19 +37,19 @@ func judgeBackups(f *Facts, limits Limits, o *outcome) {
 }
 
 // timely returns the limits for the age of a backup.
-func (l Limits) timely() timely.Limits {
-	return timely.Limits{
+func (l Limits) timely() store.LateLimits {
+	return store.LateLimits{
 		Intervals: l.at("backup-late"), CriticalIntervals: l.at("backup-late-critical"),
 		Age: l.seconds("backup-age"), CriticalAge: l.seconds("backup-age-critical"),
 	}
 }
 
 // levelOf returns the level of a backup's age.
-func levelOf(v timely.Verdict) Level {
+func levelOf(v store.Freshness) Level {
 	switch {
 	case v.Critical:
 		return Critical
-	case v.State != timely.OnTime:
+	case v.State != store.BackupOnTime:
 		return Warning
 	}
 	return OK
@@ -63,18 +63,18 @@ var (
 )
 
 func (f *Facts) judgeArchive(archive Archive, limits Limits, o *outcome) {
-	rules, usual := limits.timely(), timely.Default()
+	rules, usual := limits.timely(), store.DefaultLateLimits()
 	rules.ByAge = rules.Age != usual.Age || rules.CriticalAge != usual.CriticalAge // the user knows the schedule better than the archive shows it
-	v, place := rules.Judge(timely.Backup{Newest: archive.LastCapture, Every: archive.Every}, f.At), command.Quote(archive.Location)
+	v, place := rules.Judge(store.Backup{Newest: archive.LastCapture, Every: archive.Every}, f.At), command.Quote(archive.Location)
 	due := ""
 	if v.Every > 0 {
 		due = ", and one is due every " + inWords(v.Every)
 	}
 	switch {
-	case v.State == timely.Missing:
+	case v.State == store.BackupMissing:
 		o.say(levelOf(v), "archive %s contains nothing of this etcd that can be restored", place)
 		return
-	case v.State == timely.WrongClock:
+	case v.State == store.WrongClock:
 		o.say(levelOf(v), "the newest time in archive %s, %s, is in the future: a clock is wrong, and how old the archive is can't be known",
 			place, archive.LastCapture.UTC().Format(time.RFC3339))
 		o.fix("set the clocks of this machine and of the one that writes the archive: timedatectl set-ntp true")
@@ -82,7 +82,7 @@ func (f *Facts) judgeArchive(archive Archive, limits Limits, o *outcome) {
 		o.say(levelOf(v), "the newest snapshot in %s is from %s ago%s", place, inWords(v.Age), due)
 	default:
 		o.say(levelOf(v), "the newest change in archive %s is from %s ago%s", place, inWords(v.Age), due)
-		if v.State == timely.Late {
+		if v.State == store.BackupLate {
 			o.fix("its backup has stopped; start it again: %s; KEY is the public key (age1…) that it used before", followChanges)
 		}
 	}
@@ -161,9 +161,9 @@ func judgeJob(job BackupJob, at time.Time, limits Limits, o *outcome) {
 		fixJob(job, o)
 		return
 	}
-	v := limits.timely().Judge(timely.Backup{Newest: job.LastSuccess, Every: job.Every}, at)
+	v := limits.timely().Judge(store.Backup{Newest: job.LastSuccess, Every: job.Every}, at)
 	switch {
-	case v.State == timely.WrongClock:
+	case v.State == store.WrongClock:
 		o.warn("%s succeeded at %s, which is in the future: a clock is wrong, and how long ago that was can't be known",
 			name, job.LastSuccess.UTC().Format(time.RFC3339))
 		o.fix("set the clocks of this machine and of the control plane nodes: timedatectl set-ntp true")

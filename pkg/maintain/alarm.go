@@ -9,13 +9,11 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // DisarmOptions selects which alarms are disarmed.
@@ -89,7 +87,7 @@ func isFull(overview etcd.Overview) bool { return len(alarmsOf(overview, NoSpace
 
 // roomCommand returns the command that ends NOSPACE, as far as the sizes show. If live data is the cause, it says so.
 func roomCommand(overview etcd.Overview) command.Command {
-	if fullness.Of(overview, nil) == fullness.FreePages {
+	if FullnessOf(overview, nil) == FullOfFreePages {
 		return defragCommand
 	}
 	return makeRoomCommand
@@ -174,8 +172,8 @@ func disarmAll(ctx context.Context, members Members, overview etcd.Overview, ala
 	if err := client.DisarmAll(ctx, alarms); err != nil {
 		return nil, err
 	}
-	unwritten := control.TryWrite(ctx, client)
-	_ = wait.Sleep(ctx, rush) // the next request has the error
+	unwritten := etcd.TryWrite(ctx, client)
+	_ = deadline.Sleep(ctx, rush) // the next request has the error
 	left, err := client.Alarms(ctx)
 	if err != nil {
 		return nil, withNext(fmt.Errorf("it is not known whether the alarm stays gone: %w", err), command.Textf("see whether it does: %s", statusCommand))
@@ -207,7 +205,7 @@ func checkGone(disarmed, left []etcd.Alarm) (gone []etcd.Alarm, err error) {
 
 // anyVoter returns a client of a voter that answers, healthy or not: with CORRUPT no member counts
 // as healthy.
-func (m Members) anyVoter(overview etcd.Overview) control.Member {
+func (m Members) anyVoter(overview etcd.Overview) etcd.Control {
 	for _, view := range overview.Members {
 		if client := m.client(view); client != nil && view.Status != nil && view.Status.Leader != 0 && !isLearner(view) {
 			return client

@@ -8,11 +8,10 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // CompactFacts is the state of the cluster that a compaction is planned from.
@@ -100,7 +99,7 @@ func Compact(ctx context.Context, members Members, plan CompactPlan, timeout tim
 }
 
 func (m Members) compact(ctx context.Context, overview etcd.Overview, revision int64, physical bool, timeout time.Duration) error {
-	clients := []control.Member{m.anyVoter(overview)}
+	clients := []etcd.Control{m.anyVoter(overview)}
 	if clients[0] == nil {
 		return withNext(fmt.Errorf("%w: no voter answers", ErrUnready), seeDown)
 	}
@@ -145,7 +144,7 @@ func (c Clock) RevisionAt(ctx context.Context, client *etcd.Client, facts Compac
 
 // RevisionThrough is RevisionAt for a member that may have no client.
 func (c Clock) RevisionThrough(ctx context.Context, source etcd.Source, facts CompactFacts, at time.Time) (*Moment, error) {
-	client := control.Of(source)
+	client := etcd.ControlOf(source)
 	found := &Moment{By: c.Key}
 	for low, high := max(facts.Compacted, 1), facts.Head; low <= high; {
 		middle := low + (high-low)/2

@@ -3,11 +3,10 @@ package maintain
 import (
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // DefragFacts is the state of the cluster that a defragmentation is planned from.
@@ -21,7 +20,7 @@ type DefragFacts struct {
 	// LockUnseen is why the lock could not be read; empty if it was.
 	LockUnseen string
 	// Contents is the live data; nil if it was not measured.
-	Contents *fullness.Contents
+	Contents *Contents
 	// Nodes are the flags with which tune reaches the nodes, for the advice to raise the quota.
 	Nodes []string
 	// System is the distribution whose files and commands the advice names. If it is zero, it names kubeadm's.

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/order"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const (
@@ -142,7 +142,7 @@ func (p *planner) choose() {
 		p.warn("there is little to gain: etcd reuses free space on its own; --auto skips members like this")
 	}
 	slices.SortStableFunc(p.plan.Steps, func(a, b DefragStep) int {
-		return cmp.Or(order.FalseFirst(a.Leader, b.Leader), cmp.Compare(b.Fragmentation, a.Fragmentation))
+		return cmp.Or(parallel.FalseFirst(a.Leader, b.Leader), cmp.Compare(b.Fragmentation, a.Fragmentation))
 	})
 }
 

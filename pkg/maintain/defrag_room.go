@@ -5,9 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -19,7 +18,7 @@ func (p *planner) kept(view etcd.MemberView) int64 {
 	contents := p.facts.Contents
 	switch {
 	case contents == nil:
-	case contents.HasHistory && p.options.Compact, fullness.Of(p.facts.Overview, contents) == fullness.FreePages:
+	case contents.HasHistory && p.options.Compact, FullnessOf(p.facts.Overview, contents) == FullOfFreePages:
 		return min(view.Status.DBSizeInUse, contents.Stored)
 	}
 	return view.Status.DBSizeInUse
@@ -29,7 +28,7 @@ func (p *planner) kept(view etcd.MemberView) int64 {
 func (p *planner) checkRoom() {
 	overview, contents := p.facts.Overview, p.facts.Contents
 	liveData := command.Textf("%s; or delete what you don't need, before you try again; see what there is: %s",
-		fullness.Fix(fullness.LiveData, overview, p.facts.System, p.facts.Nodes...), command.New(command.Cluster, "top"))
+		FixFullness(FullOfLiveData, overview, p.facts.System, p.facts.Nodes...), command.New(command.Cluster, "top"))
 	if p.plan.moreRoom = compactToo; p.options.Compact {
 		p.plan.moreRoom = liveData
 	}
@@ -38,10 +37,10 @@ func (p *planner) checkRoom() {
 		return
 	}
 	if contents.HasHistory && !tooLarge(overview.Members[at], contents.Stored) {
-		p.refuse(compactToo, "etcd would stay full: %s", fullness.Describe(fullness.History, contents))
+		p.refuse(compactToo, "etcd would stay full: %s", DescribeFullness(FullOfHistory, contents))
 		return
 	}
-	p.refuse(liveData, "etcd would stay full: %s", fullness.Describe(fullness.LiveData, contents))
+	p.refuse(liveData, "etcd would stay full: %s", DescribeFullness(FullOfLiveData, contents))
 }
 
 // compact adds a first step that deletes the history. No Lease is renewed in a full etcd, so no time could name the

@@ -7,24 +7,23 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/fullness"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 func TestPlanForAFullEtcd(t *testing.T) {
-	history, live := &fullness.Contents{Stored: 100 * mib, HasHistory: true}, &fullness.Contents{Stored: 2000 * mib, HasHistory: true}
+	history, live := &Contents{Stored: 100 * mib, HasHistory: true}, &Contents{Stored: 2000 * mib, HasHistory: true}
 	for _, test := range []struct {
 		name             string
 		inUse            int64
-		contents         *fullness.Contents
+		contents         *Contents
 		compact          bool
 		refuses, instead string
 	}{
 		{name: "free pages", inUse: 100 * mib},
 		{name: "history", inUse: 2040 * mib, contents: history, refuses: "history fills it", instead: "--compact"},
 		{name: "history, which goes", inUse: 2040 * mib, contents: history, compact: true},
-		{name: "just compacted", inUse: 2040 * mib, contents: &fullness.Contents{Stored: 100 * mib, Exact: true}},
+		{name: "just compacted", inUse: 2040 * mib, contents: &Contents{Stored: 100 * mib, Exact: true}},
 		{name: "live data", inUse: 2040 * mib, contents: live, refuses: "live data fills it", instead: "quota-backend-bytes=4GiB"},
 		{name: "live data, whatever goes", inUse: 2040 * mib, contents: live, compact: true, refuses: "live data fills it", instead: "quota-backend-bytes=4GiB"},
 	} {

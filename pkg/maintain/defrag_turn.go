@@ -7,9 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -27,7 +26,7 @@ func (d *defrag) turn(ctx context.Context, i int, step DefragStep) error {
 	case ActionMove:
 		err = d.move(ctx, overview, step)
 	case ActionCompact:
-		if err = d.members.compact(ctx, overview, step.Revision, true, d.Timeout); control.Unanswered(err) {
+		if err = d.members.compact(ctx, overview, step.Revision, true, d.Timeout); etcd.MayHaveHappened(err) {
 			d.note = "the history may be deleted"
 		}
 	case ActionDisarm:
@@ -70,7 +69,7 @@ func (d *defrag) defragment(ctx context.Context, i int, step DefragStep, overvie
 	if other == nil && overview.Verdict.Voters > 1 {
 		return withNext(fmt.Errorf("%w: no other member can be reached, to check the cluster meanwhile", ErrUnready), seeDown)
 	}
-	if _, slow := other.(control.Etcdctl); slow { // starting etcdctl takes longer than the stalls that are measured
+	if _, slow := other.(etcd.EtcdctlControl); slow { // starting etcdctl takes longer than the stalls that are measured
 		other, through = nil, ""
 	}
 	notified := make(chan struct{})
@@ -84,7 +83,7 @@ func (d *defrag) defragment(ctx context.Context, i int, step DefragStep, overvie
 		<-notified
 	}
 	d.report.LongestStall = max(d.report.LongestStall, result.Stall)
-	if control.Unanswered(err) {
+	if etcd.MayHaveHappened(err) {
 		d.note = step.Member + " may be done, or still running"
 		return withNext(fmt.Errorf("no answer after %s; it may still be running, and can't be stopped: %w", result.Pause.Round(time.Second), err), lookAtMember)
 	}
@@ -144,7 +143,7 @@ func (d *defrag) noteSpeed(step DefragStep, pause time.Duration) {
 
 // rewrite defragments a member, and meanwhile measures how etcd responds through another
 // one.
-func (d *defrag) rewrite(ctx context.Context, client, other control.Member, step DefragStep, result *DefragResult) error {
+func (d *defrag) rewrite(ctx context.Context, client, other etcd.Control, step DefragStep, result *DefragResult) error {
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(d.longest, 3*step.estimate(10<<20), 3*step.Pause))
 	defer cancel()
 	watch := watchThrough(bounded, other, d.Timeout)
@@ -161,7 +160,7 @@ func (d *defrag) settle(ctx context.Context, i int) error {
 		return nil
 	}
 	d.notify(PhaseSettles, i, nil)
-	return wait.Sleep(ctx, d.Settle)
+	return deadline.Sleep(ctx, d.Settle)
 }
 
 // move moves the leadership, if the leader itself sees the other member in sync. It ignores the end

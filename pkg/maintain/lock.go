@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
 )
 
 // ErrLocked means that another command is defragmenting, changing, restarting or recovering the members.

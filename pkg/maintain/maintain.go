@@ -16,11 +16,10 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -86,10 +85,10 @@ type Refusal struct {
 type Members []etcd.Source
 
 // client returns the client of the member in view; nil if there is none.
-func (m Members) client(view etcd.MemberView) control.Member {
+func (m Members) client(view etcd.MemberView) etcd.Control {
 	for _, source := range m {
 		if source.Name == view.Source {
-			return control.Of(source)
+			return etcd.ControlOf(source)
 		}
 	}
 	return nil
@@ -102,7 +101,7 @@ func (m Members) without(source string) Members {
 
 // voter returns the client and the name of a healthy voter other than the excluded one, preferring
 // a follower.
-func (m Members) voter(overview etcd.Overview, but etcd.ID) (client control.Member, name string) {
+func (m Members) voter(overview etcd.Overview, but etcd.ID) (client etcd.Control, name string) {
 	for _, view := range overview.Members {
 		found := m.client(view)
 		if found == nil || view.Status == nil || isLearner(view) || view.ID() == but || !view.Healthy {
@@ -271,7 +270,7 @@ func before(version string, minor, patch int64) bool {
 
 // askAll returns what to do about a member that was not asked.
 func askAll(view etcd.MemberView) command.Text {
-	if errors.Is(view.Err, dial.ErrOwnMachine) {
+	if errors.Is(view.Err, deadline.ErrOwnMachine) {
 		return command.Textf("use etcdctl on each member's machine, because no other can reach it")
 	}
 	return command.Textf("ask all members: %s", rerun.Add("--all-members"))

@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // cast returns a cluster of n voters named a, b, c, … with the IDs 1, 2, 3, …, on nodes node-a, …;

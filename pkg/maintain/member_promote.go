@@ -8,10 +8,9 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -47,7 +46,7 @@ func (c *memberChange) promote(ctx context.Context, i int, step MemberStep) erro
 		}
 		c.notify(i, false, waits)
 		last = waits
-		if wait.Sleep(waiting, time.Second) != nil {
+		if deadline.Sleep(waiting, time.Second) != nil {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
@@ -125,7 +124,7 @@ func (c *memberChange) tryPromote(ctx context.Context, i int, step MemberStep) (
 
 // share returns how much of the leader's log a learner has, according to the leader, or else to the
 // learner itself.
-func (c *memberChange) share(ctx context.Context, leader control.Member, view etcd.MemberView) (share float64, known bool) {
+func (c *memberChange) share(ctx context.Context, leader etcd.Control, view etcd.MemberView) (share float64, known bool) {
 	vars, _ := leaderVars(ctx, leader, c.Timeout) // etcd checks the share itself when it promotes
 	raft := vars.Raft
 	if progress, found := raft.Progress[view.Member.ID]; found && raft.Commit > 0 {
@@ -140,7 +139,7 @@ func (c *memberChange) share(ctx context.Context, leader control.Member, view et
 // whyDown returns why a learner seems to be down; empty if it runs. etcd checks only its share of
 // the log, which a learner keeps when it dies: if promoted, it could cost the quorum at once. The
 // leader also knows about learners that we can't connect to (server/v3 rafthttp, peerStatus).
-func (c *memberChange) whyDown(ctx context.Context, client control.Member, overview etcd.Overview, view etcd.MemberView) string {
+func (c *memberChange) whyDown(ctx context.Context, client etcd.Control, overview etcd.Overview, view etcd.MemberView) string {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	connected, err := c.connections(ctx, client, c.leaderID(overview))
@@ -160,7 +159,7 @@ func (c *memberChange) whyDown(ctx context.Context, client control.Member, overv
 }
 
 // connections returns the number of connections from the leader to each member; nil if unknown.
-func (c *memberChange) connections(ctx context.Context, client control.Member, leader etcd.ID) (map[string]float64, error) {
+func (c *memberChange) connections(ctx context.Context, client etcd.Control, leader etcd.ID) (map[string]float64, error) {
 	page, err := client.Page(ctx, "/metrics")
 	if err != nil {
 		return nil, err

@@ -9,10 +9,9 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
 )
 
 // MemberRun configures ChangeMembers. A duration of 0 means its default.
@@ -175,7 +174,7 @@ func (c *memberChange) moves() bool {
 }
 
 // leaderClient returns a client of the leader.
-func (c *memberChange) leaderClient(overview etcd.Overview) (control.Member, error) {
+func (c *memberChange) leaderClient(overview etcd.Overview) (etcd.Control, error) {
 	leader, ok := leaderOf(overview)
 	if !ok {
 		return nil, withNext(fmt.Errorf("%w: there is no clear leader", ErrUnready), awaitElection)
@@ -210,7 +209,7 @@ func (c *memberChange) askUntilConnected(ctx context.Context, i int, do func(ctx
 			return err
 		}
 		c.notify(i, false, "etcd says that its voters are not connected, or not for five seconds yet")
-		if wait.Sleep(ctx, time.Second) != nil {
+		if deadline.Sleep(ctx, time.Second) != nil {
 			return ctx.Err()
 		}
 	}
@@ -241,7 +240,7 @@ func (c *memberChange) add(ctx context.Context, i int, overview etcd.Overview, s
 	err = c.askUntilConnected(ctx, i, func(ctx context.Context) (err error) {
 		id, err = client.AddMember(ctx, step.PeerURLs, step.Learner)
 		// An ID is made of the URLs and the second, so it may be that of a removed member (server/v3 membership, computeMemberID).
-		if errors.Is(err, rpctypes.ErrMemberNotFound) && wait.Sleep(ctx, time.Second) == nil {
+		if errors.Is(err, rpctypes.ErrMemberNotFound) && deadline.Sleep(ctx, time.Second) == nil {
 			id, err = client.AddMember(ctx, step.PeerURLs, step.Learner)
 		}
 		return err

@@ -9,7 +9,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
 )
 
 // Joining is a member that was added, and what it needs to start.
@@ -53,12 +52,12 @@ func (j Joining) Environment() []string {
 
 // NodeSteps returns the steps that start the member on a node that already has etcd's manifest, for
 // example after its disk was lost or to replace its data.
-func (j Joining) NodeSteps() []runbook.Step {
+func (j Joining) NodeSteps() []command.Step {
 	w := joinSteps{Joining: j, Layout: j.Layout.withDefaults()}
 	w.held = path.Dir(w.ManifestDir) + "/manifests.held"
 	w.old = fmt.Sprintf("%s/member.before-%s", w.DataDir, j.Member.ID)
 	w.before = fmt.Sprintf("%s/%s.before-%s", w.held, w.Manifest, j.Member.ID)
-	var steps []runbook.Step
+	var steps []command.Step
 	for _, node := range j.Misleading {
 		steps = append(steps, w.stopOther(node))
 	}
@@ -77,7 +76,7 @@ type joinSteps struct {
 	old, before string // where the previous data and manifest are kept
 }
 
-func (w joinSteps) onNode(s runbook.Step) runbook.Step {
+func (w joinSteps) onNode(s command.Step) command.Step {
 	s.Where, s.On = "node "+w.Node, []string{w.Node}
 	return s
 }
@@ -94,12 +93,12 @@ const unseen = "25 seconds ago"
 // A crashing etcd may have no process at this moment, and the kubelet could restart it with its old
 // flags on an empty folder. So the step also waits until the kubelet must have noticed that the
 // manifest is gone. Once the new member's manifest is in place, the step does nothing.
-func (w joinSteps) stop() runbook.Step {
+func (w joinSteps) stop() command.Step {
 	active, away, etcd := command.Quote(w.active()), command.Quote(w.away()), "pgrep -x etcd"
 	if w.DataDirFlag != "" {
 		etcd = "pgrep -f " + command.Quote(`^([^ ]*/)?etcd( .*)? --?data-dir[= ]`+regexp.QuoteMeta(w.DataDirFlag)+`( |$)`)
 	}
-	return w.onNode(runbook.Step{
+	return w.onNode(command.Step{
 		ID: "stop", Title: "Stop etcd on that node",
 		Commands: []string{
 			"mkdir -p " + command.Quote(w.held),
@@ -112,7 +111,7 @@ func (w joinSteps) stop() runbook.Step {
 }
 
 // stopOther is stop for another cluster's etcd. It leaves a mark, so that it never stops a later member there.
-func (w joinSteps) stopOther(node string) runbook.Step {
+func (w joinSteps) stopOther(node string) command.Step {
 	w.Node, w.before = node, fmt.Sprintf("%s/.stopped-for-%s", w.held, w.Member.ID)
 	step := w.stop()
 	step.ID, step.Title = "stop-other", "Stop the etcd of another cluster"
@@ -123,7 +122,7 @@ func (w joinSteps) stopOther(node string) runbook.Step {
 
 // moveData moves the data of the previous member away. Once the new manifest is in place, the data is
 // the new member's and stays.
-func (w joinSteps) moveData() runbook.Step {
+func (w joinSteps) moveData() command.Step {
 	member, old := command.Quote(w.DataDir+"/member"), command.Quote(w.old)
 	commands := []string{fmt.Sprintf("test -e %s || test -e %s || test ! -e %s || mv -T %s %s", command.Quote(w.before), old, member, member, old)}
 	if w.Manifest == "etcd" { // in the manifest for events, that volume may have the main etcd's data
@@ -133,7 +132,7 @@ func (w joinSteps) moveData() runbook.Step {
 		commands = append(commands, fmt.Sprintf("test -e %[1]s || test ! -e %[2]s || { mkdir -p %[3]s/wal && find %[2]s -maxdepth 1 -name '*.wal' -exec mv -t %[3]s/wal {} +; }",
 			command.Quote(w.before), command.Quote(w.LogDir+"/"), old))
 	}
-	return w.onNode(runbook.Step{
+	return w.onNode(command.Step{
 		ID: "aside", Title: "Move its old data away", Commands: commands,
 		Why: "A new member starts empty, and receives all data from the leader.",
 	})
@@ -154,13 +153,13 @@ func (w joinSteps) moveFromVolume() string {
 //
 // Each flag must be there exactly once. etcd uses the last one: an old --initial-cluster-state=new
 // would start a second, empty cluster behind this node's API server.
-func (w joinSteps) start() runbook.Step {
+func (w joinSteps) start() command.Step {
 	flag := "--initial-cluster=" + w.InitialCluster
 	made, before, away := command.Quote(w.before+".new"), command.Quote(w.before), command.Quote(w.away())
 	drop := `/^ *- ["']*--initial-cluster\(-state\)\{0,1\}=/d`
 	insert := `s|^\( *- \)["']*--data-dir=.*|&\n\1` + sedText(flag) + `\n\1--initial-cluster-state=existing|`
 	missing := "the manifest is not as kubeadm writes it for this member: give " + w.away() + " these flags by hand, then move it into " + w.ManifestDir + ": " + strings.Join(w.flags(), " ")
-	return w.onNode(runbook.Step{
+	return w.onNode(command.Step{
 		ID: "start", Title: "Start it as the new member",
 		Commands: []string{
 			fmt.Sprintf("test -e %s || sed -e %s -e %s %s >%s", before, command.Quote(drop), command.Quote(insert), away, made),
@@ -200,8 +199,8 @@ func sedText(s string) string {
 	return strings.NewReplacer(`\`, `\\`, `&`, `\&`, `|`, `\|`).Replace(s)
 }
 
-func (w joinSteps) promote() runbook.Step {
-	return runbook.Step{
+func (w joinSteps) promote() command.Step {
+	return command.Step{
 		ID: "promote", Title: "Give it a vote", Where: "here",
 		Commands: []string{w.Promote},
 		Why:      "It waits until the member has started and has caught up with the leader.",
@@ -209,8 +208,8 @@ func (w joinSteps) promote() runbook.Step {
 	}
 }
 
-func (w joinSteps) discard() runbook.Step {
-	return w.onNode(runbook.Step{
+func (w joinSteps) discard() command.Step {
+	return w.onNode(command.Step{
 		ID: "discard", Title: "Later, once you are sure: delete the old data", Later: true,
 		Commands: []string{"rm -rf " + command.Quote(w.old) + " " + command.Quote(w.before)},
 	})

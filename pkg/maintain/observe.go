@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -26,14 +25,14 @@ func (m Members) await(ctx context.Context, timeout, limit time.Duration, want f
 		if last == nil || ctx.Err() == nil { // an observation that was cut short explains nothing
 			last = err
 		}
-		if wait.Sleep(ctx, eachPoll) != nil {
+		if deadline.Sleep(ctx, eachPoll) != nil {
 			return overview, last
 		}
 	}
 }
 
 // leaderVars returns how the leader sees the other members. It is empty if the leader has no such page.
-func leaderVars(ctx context.Context, leader control.Member, timeout time.Duration) (etcd.Vars, error) {
+func leaderVars(ctx context.Context, leader etcd.Control, timeout time.Duration) (etcd.Vars, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	switch page, err := leader.Page(ctx, "/debug/vars"); {
@@ -48,7 +47,7 @@ func leaderVars(ctx context.Context, leader control.Member, timeout time.Duratio
 
 // checkCaughtUp returns an error if the leader says that a member is not in sync, so that it can't lead. If the leader can't
 // be asked, notice is told: a client port without HTTP fails in the same way, and the member's own status was checked.
-func checkCaughtUp(ctx context.Context, leader control.Member, id etcd.ID, name string, timeout time.Duration, notice func(string)) error {
+func checkCaughtUp(ctx context.Context, leader etcd.Control, id etcd.ID, name string, timeout time.Duration, notice func(string)) error {
 	vars, err := leaderVars(ctx, leader, timeout)
 	switch state := vars.Raft.Progress[id].State; {
 	case err != nil && ctx.Err() != nil:

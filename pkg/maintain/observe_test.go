@@ -6,13 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // pageless is a leader whose pages fail.
 type pageless struct {
-	control.Member
+	etcd.Control
 	err error
 }
 

@@ -5,13 +5,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/control"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // watch measures how etcd answers through one member while another is paused.
 type watch struct {
-	client  control.Member
+	client  etcd.Control
 	timeout time.Duration
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -24,7 +24,7 @@ type watch struct {
 const between = 50 * time.Millisecond
 
 // watchThrough starts a watch. Without a client it measures nothing.
-func watchThrough(ctx context.Context, client control.Member, timeout time.Duration) *watch {
+func watchThrough(ctx context.Context, client etcd.Control, timeout time.Duration) *watch {
 	ctx, stop := context.WithCancel(ctx)
 	w := &watch{client: client, timeout: timeout, stop: stop}
 	if client != nil {
@@ -42,7 +42,7 @@ func (w *watch) look(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			w.failed++
 		}
-		if wait.Sleep(ctx, between) != nil {
+		if deadline.Sleep(ctx, between) != nil {
 			return
 		}
 		if err == nil {

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -81,10 +81,10 @@ func (e Exec) txn(ctx context.Context, compares, operations []string) (answer tx
 		input = input[1:]
 	}
 	out := &bounded{left: maxAnswer}
-	err = wait.UnlessSilent(ctx, execSilence, strings.NewReader(input), out, func(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
+	err = deadline.UnlessSilent(ctx, execSilence, strings.NewReader(input), out, func(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 		return e.Run(ctx, stdin, stdout, "txn", "-w", "json")
 	})
-	if errors.Is(err, wait.ErrSilent) && len(compares) > 0 { // only writes compare
+	if errors.Is(err, deadline.ErrSilent) && len(compares) > 0 { // only writes compare
 		err = fmt.Errorf("%w, so it is not known whether etcd has taken the write", err)
 	}
 	if err != nil {
@@ -239,7 +239,7 @@ func (e Exec) watch(ctx context.Context, request watchRequest, each func(watchAn
 func sendWatch(ctx context.Context, commands io.Writer, request watchRequest) {
 	line := fmt.Sprintf("watch %s --rev=%d --prefix=%t\n", quote(request.key), request.from, isPrefix(request.key))
 	for pause := request.askAfter; ; line, pause = "progress\n", askEvery {
-		if _, err := io.WriteString(commands, line); err != nil || wait.Sleep(ctx, pause) != nil {
+		if _, err := io.WriteString(commands, line); err != nil || deadline.Sleep(ctx, pause) != nil {
 			return
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 func TestASilentEtcdctlIsGivenUp(t *testing.T) {
@@ -17,10 +17,10 @@ func TestASilentEtcdctlIsGivenUp(t *testing.T) {
 			<-ctx.Done()
 			return ctx.Err()
 		}}
-		if _, _, err := silent.Bounds(t.Context()); !errors.Is(err, wait.ErrSilent) || strings.Contains(err.Error(), "not known") {
+		if _, _, err := silent.Bounds(t.Context()); !errors.Is(err, deadline.ErrSilent) || strings.Contains(err.Error(), "not known") {
 			t.Errorf("a read: %v", err)
 		}
-		if err := silent.Remove(t.Context(), KeyValue{Key: "k"}); !errors.Is(err, wait.ErrSilent) || !strings.Contains(err.Error(), "not known") {
+		if err := silent.Remove(t.Context(), KeyValue{Key: "k"}); !errors.Is(err, deadline.ErrSilent) || !strings.Contains(err.Error(), "not known") {
 			t.Errorf("a write: %v", err)
 		}
 	})

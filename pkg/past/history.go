@@ -15,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/conceal"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
@@ -160,14 +159,14 @@ var unimportant = []string{
 // such as a Pod's containers, by name. It returns no values of Secrets.
 func Compare(before, after map[string]any) []Field {
 	var fields []Field
-	before, after = conceal.Pair(before, after)
+	before, after = ConcealPair(before, after)
 	compare("", before, after, &fields)
 	fields = slices.DeleteFunc(fields, func(f Field) bool {
 		return slices.ContainsFunc(unimportant, func(path string) bool { return strings.HasPrefix(f.Path, path) })
 	})
 	for i, f := range fields {
-		if f.Old == conceal.Other { // it is listed, so it differs
-			fields[i].Old = conceal.Hidden
+		if f.Old == ConcealedOther { // it is listed, so it differs
+			fields[i].Old = Concealed
 		}
 	}
 	slices.SortFunc(fields, func(a, b Field) int { return cmp.Compare(a.Path, b.Path) })

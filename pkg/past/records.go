@@ -15,10 +15,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 // Records is a source with the records of an etcd database, and changes after it. It has the keys in memory. The values
@@ -26,7 +26,7 @@ import (
 type Records struct {
 	mu          sync.Mutex // for db, which reads one record at a time
 	db          *snapshot.Database
-	changes     *tmpfile.Scratch
+	changes     *durable.Scratch
 	floor, head int64
 
 	versions []version // sorted by key, then by revision
@@ -115,7 +115,7 @@ func (r *Records) of(key string) []version {
 // Append adds the changes that next returns, until io.EOF. It skips changes that r already has.
 func (r *Records) Append(ctx context.Context, scratchDir string, next func() (segment.Record, error)) (err error) {
 	if r.changes == nil {
-		if r.changes, err = tmpfile.NewScratch(scratchDir); err != nil {
+		if r.changes, err = durable.NewScratch(scratchDir); err != nil {
 			return err
 		}
 		r.closers = append(r.closers, r.changes.Close)

@@ -9,20 +9,20 @@ import (
 	"os"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 // fetchBase copies the base of a plan into an encrypted temporary file, which the caller closes.
-func fetchBase(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan, scratchDir string) (*tmpfile.Scratch, error) {
+func fetchBase(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan, scratchDir string) (*durable.Scratch, error) {
 	if err := restore.CheckBaseSpace(plan.Chain.Base, cmp.Or(scratchDir, os.TempDir())); err != nil {
 		return nil, err
 	}
-	base, err := tmpfile.NewScratch(scratchDir)
+	base, err := durable.NewScratch(scratchDir)
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +30,7 @@ func fetchBase(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan,
 	if err != nil {
 		return nil, errors.Join(err, base.Close())
 	}
-	if err := errors.Join(pipeline.Copy(ctx, stream, base), stream.Close()); err != nil { // the stream verifies itself at its end
+	if err := errors.Join(parallel.Copy(ctx, stream, base), stream.Close()); err != nil { // the stream verifies itself at its end
 		return nil, errors.Join(fmt.Errorf("read base: %w", err), base.Close())
 	}
 	return base, nil

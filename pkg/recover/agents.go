@@ -4,39 +4,38 @@ import (
 	"context"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
 // agentStates returns the backup agents in a restored state, and in the database that it replaces. What can't be read is
 // left out: the agents never keep a recovery from going on.
-func (n *Node) agentStates(ctx context.Context, restored past.Source, replaced string) (s agents.States) {
+func (n *Node) agentStates(ctx context.Context, restored past.Source, replaced string) (s AgentStates) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	_, keys, _ := n.encryption()
 	prefix := n.prefix().of(usualPrefix)
 	var err error
-	if s.Restored, err = agents.Read(ctx, past.Decrypt(restored, keys), prefix); err != nil {
+	if s.Restored, err = ReadAgents(ctx, past.Decrypt(restored, keys), prefix); err != nil {
 		return s
 	}
-	agents.LookForPrograms(s.Restored, n.name())
+	LookForPrograms(s.Restored, n.name())
 	if data, done, err := openPinned(ctx, replaced); err == nil {
 		defer done()
-		if s.Latest, err = agents.Read(ctx, past.Decrypt(data, keys), prefix); err == nil && (s.Latest != nil || !blank(ctx, replaced)) {
+		if s.Latest, err = ReadAgents(ctx, past.Decrypt(data, keys), prefix); err == nil && (s.Latest != nil || !blank(ctx, replaced)) {
 			return s
 		}
 	}
-	s.Latest = agents.FromLogs("/var/log/pods")
+	s.Latest = AgentsFromLogs("/var/log/pods")
 	return s
 }
 
 // Trail returns what this node's data says about the cluster's archives.
-func (n *Node) Trail(ctx context.Context) (agents.Trail, error) {
+func (n *Node) Trail(ctx context.Context) (Trail, error) {
 	data, done, err := openPinned(ctx, database(n.DataDir))
 	if err != nil {
-		return agents.Trail{}, err
+		return Trail{}, err
 	}
 	defer done()
 	_, keys, _ := n.encryption() // what can't be decrypted is reported as unread
-	return agents.ReadTrail(ctx, past.Decrypt(data, keys), n.prefix().of(usualPrefix))
+	return ReadTrail(ctx, past.Decrypt(data, keys), n.prefix().of(usualPrefix))
 }

@@ -8,18 +8,17 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 // AwaitData makes a machine that has held manifests, but no data, a node that can be recovered. Nothing releases the
 // manifests until a recovery has put data in place. kubernetes is as for [ReadJournal].
 func AwaitData(kubernetes string) error {
-	pod, err := staticpod.Read(node.StaticPods{Kubernetes: kubernetes}.Held(node.Etcd))
+	pod, err := discover.ReadStaticPod(node.StaticPods{Kubernetes: kubernetes}.Held(node.Etcd))
 	if err != nil {
 		return err
 	}
@@ -78,7 +77,7 @@ func (n *Node) awaitControllers(ctx context.Context, start, pull time.Duration) 
 			if run.Log == "" {
 				limit, next = pull, "its image may be missing; the kubelet's log says why: journalctl -u kubelet"
 			}
-			if time.Since(began) > limit || wait.Sleep(ctx, time.Second/4) != nil {
+			if time.Since(began) > limit || deadline.Sleep(ctx, time.Second/4) != nil {
 				problems = append(problems, fmt.Sprintf("%s does not run on %s; %s", part, n.Member, next))
 				break
 			}

@@ -9,12 +9,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/unseen"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // begin creates the journal, and also the plan if this node has the data to restore.
@@ -88,7 +86,7 @@ func (r *run) highestSeen(ctx context.Context, backup *snapshot.File) int64 {
 	if err == nil && data.Revision >= backup.Contents.Revision && !blank(ctx, data.Database) && !r.startedAnew(ctx) {
 		return r.Highest
 	}
-	return max(r.Highest, unseen.Revision(time.Now()))
+	return max(r.Highest, UnseenRevision(time.Now()))
 }
 
 // checkQuorum returns nil if etcd has no quorum, or has it only because --force-new-cluster has removed the other members.
@@ -135,7 +133,7 @@ func (r *run) rescue(ctx context.Context) (err error) {
 		case stopped:
 			return r.salvage(ctx, r.DataDir, &Plan{Survivor: true, Highest: r.Highest})
 		}
-		if err := wait.Sleep(ctx, time.Second/4); err != nil {
+		if err := deadline.Sleep(ctx, time.Second/4); err != nil {
 			return err
 		}
 	}
@@ -227,7 +225,7 @@ func (r *run) adopt(plan *Plan) error {
 	}
 	r.journal.State = State{Member: r.Member, Plan: plan, Floor: max(r.journal.State.Floor, r.journal.NewRevision), Bare: r.journal.State.empty()}
 	r.journal.NewRevision, r.journal.Events, r.journal.Strays = 0, nil, nil
-	r.journal.absent, r.journal.untold, r.journal.machines = nil, true, machines.Result{}
+	r.journal.absent, r.journal.untold, r.journal.machines = nil, true, KeptMachines{}
 	if plan.From != r.Member {
 		r.journal.leftOut = nil
 	}

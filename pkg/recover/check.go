@@ -10,18 +10,16 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Review is what a user should know about a snapshot before it is restored.
@@ -31,7 +29,7 @@ type Review struct {
 	Time     time.Time `json:"time,omitzero"` // by the cluster's own clock
 	Members  []string  `json:"members"`
 	// Lists are the members according to each source in the snapshot.
-	Lists []members.List `json:"memberLists,omitempty"`
+	Lists []MemberList `json:"memberLists,omitempty"`
 	// Size is the estimated size of the restored database.
 	Size int64 `json:"size,omitempty"`
 	// Owner is set if another tool manages the control plane.
@@ -45,7 +43,7 @@ type Review struct {
 	Deleting []string `json:"deleting,omitempty"`
 	Before   int64    `json:"before,omitempty"`
 	// Agents are the backup agents in the snapshot, and in this node's data.
-	Agents agents.States `json:"agents,omitzero"`
+	Agents AgentStates `json:"agents,omitzero"`
 	// Warnings are those of the snapshot file.
 	Warnings []warning.Warning `json:"warnings,omitempty"`
 	// Cautions say what to do about the versions of the API server and the kubelets, and about a CA that is not known.
@@ -66,7 +64,7 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 		return nil, errBlank
 	}
 	r := &Review{SHA256: file.SHA256, Revision: file.Contents.Revision, Lists: n.listsOf(ctx, file), EncryptedPods: n.encryptsPods(), Warnings: file.Warnings}
-	r.Members, r.Size = members.Labels(members.Backup, r.Lists), restore.DatabaseSize(file, true)
+	r.Members, r.Size = MemberLabels(ListedByBackup, r.Lists), restore.DatabaseSize(file, true)
 	data, err := past.OpenSnapshot(ctx, path)
 	if err != nil {
 		return nil, err
@@ -80,7 +78,7 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 	}
 	origin := n.objects(data).Origin(ctx, false)
 	origin.Kubelets = n.kubeletVersions(ctx)
-	r.Foreign, r.Cautions = n.otherCA(origin) != nil, append(checks.UnknownCA(origin), n.versions(ctx, origin).Warnings()...)
+	r.Foreign, r.Cautions = n.otherCA(origin) != nil, append(nodecheck.UnknownCA(origin), n.versions(ctx, origin).Warnings()...)
 	r.Agents = n.agentStates(ctx, data, database(n.DataDir))
 	if err := r.findDeletions(ctx, data, n.prefix()); err != nil || len(n.mismatches(ctx, origin)) > 0 {
 		return r, err // Lacks names a missing key together with its likely cause
@@ -89,7 +87,7 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 }
 
 func (r *Review) findDeletions(ctx context.Context, data past.Source, own keyPrefix) error {
-	keys, err := checks.Deleting(ctx, data, own.of(usualPrefix))
+	keys, err := nodecheck.Deleting(ctx, data, own.of(usualPrefix))
 	if err != nil {
 		return err
 	}
@@ -127,7 +125,7 @@ func blank(ctx context.Context, path string) bool {
 	}
 	found, _ := past.FindPrefix(ctx, data) // without one, the usual prefix is tried
 	own := keyPrefix(found)
-	return has(own.of(namespaceKeys)) && !has(own.of(kubeadmKeys)) && !has(checks.BootstrapKeys) && !has(own.of(deploymentKeys)) || !has("/")
+	return has(own.of(namespaceKeys)) && !has(own.of(kubeadmKeys)) && !has(nodecheck.BootstrapKeys) && !has(own.of(deploymentKeys)) || !has("/")
 }
 
 // checkOwner returns a *ManagedError if Cluster API has created this node, according to the data that is restored.
@@ -195,14 +193,14 @@ var allKeys = past.Span{From: "/", End: "0"}
 // understood, the func accepts everything: that is an [UnknownKeys] obstacle, which a user may overrule.
 func (n *Node) keyCheck() func(etcd.KeyValue) error {
 	file, keys, why := n.encryption()
-	if n.kind == node.K3s && file == checks.K3sEncryption(n.service.System()) { // the data has its own
+	if n.kind == node.K3s && file == nodecheck.K3sEncryption(n.service.System()) { // the data has its own
 		return func(etcd.KeyValue) error { return nil }
 	}
 	if why == nil {
 		why = fmt.Errorf("%s lacks this key, or has another one with this name", file)
 		if file == "" {
 			why = errors.New("kube-apiserver has no --encryption-provider-config")
-			if before := checks.KeptWith(n.host(), node.APIServer, "encryption-provider-config"); before != "" {
+			if before := nodecheck.KeptWith(n.host(), node.APIServer, "encryption-provider-config"); before != "" {
 				why = fmt.Errorf("%w since an upgrade; the flag and its mount are in %s", why, before)
 			}
 		}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
@@ -25,7 +25,7 @@ func (n *testNode) moveLog() {
 	n.t.Helper()
 	defer n.halt()()
 	n.LogDir = filepath.Join(n.t.TempDir(), "wal")
-	pod, err := staticpod.Read(n.manifest(etcdPod))
+	pod, err := discover.ReadStaticPod(n.manifest(etcdPod))
 	if err := errors.Join(err, os.CopyFS(n.LogDir, os.DirFS(filepath.Join(n.DataDir, "member", "wal")))); err != nil {
 		n.t.Fatal(err)
 	}

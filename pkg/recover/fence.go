@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
@@ -137,5 +137,5 @@ func (n *Node) encryptsPods() bool {
 		return err != nil
 	}
 	text, err := os.ReadFile(file)
-	return err != nil || checks.EncryptsPods(text)
+	return err != nil || nodecheck.EncryptsPods(text)
 }

@@ -27,9 +27,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -58,7 +58,7 @@ func dial(endpoint string) (*clientv3.Client, error) {
 
 func runNothing([]string) error { select {} }
 
-func parse(args []string, names ...string) map[string]*string {
+func testParse(args []string, names ...string) map[string]*string {
 	flags, values := flag.NewFlagSet("", flag.ExitOnError), map[string]*string{}
 	for _, name := range names {
 		values[name] = flags.String(name, "", "")
@@ -68,7 +68,7 @@ func parse(args []string, names ...string) map[string]*string {
 }
 
 func runEtcd(args []string) error {
-	v := parse(args, "name", "data-dir", "client", "peer", "metrics", "cluster", "wal-dir", "quota-backend-bytes", "exit")
+	v := testParse(args, "name", "data-dir", "client", "peer", "metrics", "cluster", "wal-dir", "quota-backend-bytes", "exit")
 	if *v["exit"] != "" {
 		time.Sleep(time.Second / 2)
 		return errors.New(*v["exit"])
@@ -94,7 +94,7 @@ func runEtcd(args []string) error {
 // runAPIServer fakes as much of an API server as a recovery needs. It records the first state that it sees, and renews
 // a lease for its kubelet.
 func runAPIServer(args []string) error {
-	v := parse(args, "etcd", "listen", "cert", "key", "node", "encryption-provider-config")
+	v := testParse(args, "etcd", "listen", "cert", "key", "node", "encryption-provider-config")
 	client, err := dial(*v["etcd"])
 	if err != nil {
 		return err
@@ -230,7 +230,7 @@ func (o *output) String() string {
 	return o.text.String()
 }
 
-func launch(args ...string) (*process, error) {
+func testLaunch(args ...string) (*process, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -341,7 +341,7 @@ func (n *testNode) kubelet(ctx context.Context) {
 			case err == nil && running == nil:
 				var spec corev1.Pod
 				if json.Unmarshal(text, &spec) == nil {
-					if started, err := launch(spec.Spec.Containers[0].Command...); err == nil {
+					if started, err := testLaunch(spec.Spec.Containers[0].Command...); err == nil {
 						n.pods[pod] = started
 					}
 				}
@@ -388,7 +388,7 @@ func (n *testNode) recover(o Options) *process {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	p, err := launch("recover", string(text))
+	p, err := testLaunch("recover", string(text))
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -12,10 +12,9 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -140,13 +139,13 @@ func (r *run) rejected(ctx context.Context, plan *Plan) error {
 	if len(plan.Members) == 1 {
 		return nil
 	}
-	for _, answer := range members.Ask(ctx, r.host(), r.PeerURLs...) {
+	for _, answer := range AskPeers(ctx, r.host(), r.PeerURLs...) {
 		if answer.Rejected != "" {
 			return incurablef("the other members can't accept etcd's peer certificate: %s", answer.Rejected)
 		}
 	}
 	// The check sees only this node's certificate, so it counts once etcd has had its time.
-	found := without(r.obstacles(checks.FlagsKind, checks.PeerNames(r.host(), plan.Members)), r.Overruled, plan.Overruled)
+	found := without(r.obstacles(nodecheck.FlagsKind, nodecheck.PeerNames(r.host(), plan.Members)), r.Overruled, plan.Overruled)
 	if len(found) > 0 && passed(&r.since.started) > r.limits.start {
 		return incurablef("%s; %s", found[0].Problem, found[0].Fix)
 	}

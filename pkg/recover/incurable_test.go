@@ -9,11 +9,10 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
@@ -21,7 +20,7 @@ import (
 // addFlag changes etcd's manifest. The kubelet of a plane uses it at the next start.
 func (n *testNode) addFlag(flag string) {
 	n.t.Helper()
-	pod, err := staticpod.Read(n.manifest(etcdPod))
+	pod, err := discover.ReadStaticPod(n.manifest(etcdPod))
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -134,7 +133,7 @@ func TestProofOfOneCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j := &Journal{Node: Node{Kubernetes: t.TempDir()}, leftOut: []members.Other{{Member: members.Member{Name: "old", PeerURLs: listed[0].PeerURLs}}}}
+	j := &Journal{Node: Node{Kubernetes: t.TempDir()}, leftOut: []OtherMember{{ListedMember: ListedMember{Name: "old", PeerURLs: listed[0].PeerURLs}}}}
 	if problems := j.oldMembers(t.Context()); len(problems) != 1 {
 		t.Errorf("an old member runs: %q", problems)
 	}

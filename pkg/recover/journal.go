@@ -6,9 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
 // Journal is what a node remembers of a recovery.
@@ -25,7 +23,7 @@ type Journal struct {
 	Before string `json:"before,omitempty"`
 	Kept   string `json:"kept,omitempty"`
 
-	leftOut []members.Other // of the plan, if this node has made it
+	leftOut []OtherMember // of the plan, if this node has made it
 	// absent has the members that were lost or broken when the recovery ended, and what to say about each.
 	absent map[string]string
 	// untold is set until a run has come to the result of the recovery, without an error.
@@ -33,7 +31,7 @@ type Journal struct {
 	// formerName is the member's name in the old data, if the plan has another.
 	formerName string
 	// machines is what the recovery has done to them, as far as this node's old data shows.
-	machines machines.Result
+	machines KeptMachines
 }
 
 // journalFile is a journal as it is stored.
@@ -41,12 +39,12 @@ type journalFile struct {
 	*Journal
 	Kind    node.Kind         `json:"hostKind,omitempty"`
 	Service node.Service      `json:"hostService,omitzero"`
-	LeftOut []members.Other   `json:"leftOut,omitempty"`
+	LeftOut []OtherMember     `json:"leftOut,omitempty"`
 	Absent  map[string]string `json:"absent,omitempty"`
 	Untold  bool              `json:"untold,omitempty"`
 	Former  string            `json:"formerName,omitempty"`
 
-	Machines machines.Result `json:"machines,omitzero"`
+	Machines KeptMachines `json:"machines,omitzero"`
 }
 
 // Event is a phase that a node reached.

@@ -16,10 +16,10 @@ import (
 
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/argv"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // k3sFlags are the values of k3s's own flags.
@@ -28,7 +28,7 @@ type k3sFlags map[string][]string
 func (f k3sFlags) last(name string) string { return cmp.Or(f[name][max(0, len(f[name])-1):]...) }
 
 // passed returns the value of a flag that a list such as etcd-arg passes on.
-func (f k3sFlags) passed(list, name string) string { return argv.Passed(f[list]).Value(name) }
+func (f k3sFlags) passed(list, name string) string { return command.Passed(f[list]).Value(name) }
 
 // readK3s makes n a server of k3s. It returns why that can't be recovered.
 func (n *Node) readK3s(c discover.LocalCluster) error {
@@ -44,7 +44,7 @@ func (n *Node) readK3s(c discover.LocalCluster) error {
 	maps.Copy(flags[node.Etcd], n.service.Flags[node.Etcd])
 	server := flags[node.APIServer]
 	if is("secrets-encryption") {
-		server["encryption-provider-config"] = checks.K3sEncryption(system)
+		server["encryption-provider-config"] = nodecheck.K3sEncryption(system)
 	}
 	for _, flag := range []string{"encryption-provider-config", "etcd-prefix"} {
 		server[flag] = cmp.Or(own.passed("kube-apiserver-arg", flag), server[flag])
@@ -55,7 +55,7 @@ func (n *Node) readK3s(c discover.LocalCluster) error {
 	if text, err := os.ReadFile(own.last("token-file")); err == nil {
 		token = string(text)
 	}
-	n.kind, n.service.Flags, n.service.Resets, n.service.Bootstrap = node.K3s, flags, is("cluster-reset"), checks.BootstrapKey(token)
+	n.kind, n.service.Flags, n.service.Resets, n.service.Bootstrap = node.K3s, flags, is("cluster-reset"), nodecheck.BootstrapKey(token)
 	if len(n.PeerURLs) > 0 {
 		return nil
 	}

@@ -19,9 +19,8 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -92,7 +91,7 @@ func (r *run) caughtUp(ctx context.Context, client *clientv3.Client, waited time
 	served := own.Broken == "" || slices.ContainsFunc(own.Plan.Members, func(m restore.Target) bool {
 		return m.Name != r.Member && !slices.Contains(lost, m.Name) && r.seen[m.Name].Broken == ""
 	})
-	lost = append(lost, r.journal.machines.With(machines.Left)...) // Kubernetes had given up their pods
+	lost = append(lost, r.journal.machines.With(MachineLeft)...) // Kubernetes had given up their pods
 	r.mu.Unlock()
 	if !served { // no kubelet can report, or start a pod
 		return true, nil

@@ -11,10 +11,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -88,7 +87,7 @@ func (n *Node) readManifests() (map[node.Part]*corev1.Pod, error) {
 			continue
 		}
 		manifest := n.host().Config(part)
-		own, err := staticpod.Read(manifest)
+		own, err := discover.ReadStaticPod(manifest)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrUnsupported, err)
 		}
@@ -97,7 +96,7 @@ func (n *Node) readManifests() (map[node.Part]*corev1.Pod, error) {
 			if path == manifest || strings.HasPrefix(file.Name(), ".") { // the kubelet ignores hidden files
 				continue
 			}
-			if other, err := staticpod.Read(path); err == nil && other.Name == own.Name && other.Namespace == own.Namespace {
+			if other, err := discover.ReadStaticPod(path); err == nil && other.Name == own.Name && other.Namespace == own.Namespace {
 				return nil, fmt.Errorf("%w: %s is a second manifest of %s; move it out of that folder", ErrRefused, path, part)
 			}
 		}

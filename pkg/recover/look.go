@@ -8,9 +8,8 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -30,8 +29,8 @@ type Look struct {
 	Members  []string `json:"members,omitempty"`  // the members listed in its data
 	Revision int64    `json:"revision,omitempty"` // of its database
 	// Lists are the members according to each source on this node, and Addresses all that the node has.
-	Lists     []members.List `json:"memberLists,omitempty"`
-	Addresses []string       `json:"addresses,omitempty"`
+	Lists     []MemberList `json:"memberLists,omitempty"`
+	Addresses []string     `json:"addresses,omitempty"`
 	// Quota is etcd's quota in bytes. It is 0 if it is not known, and negative if there is none.
 	Quota int64 `json:"quota,omitempty"`
 	// Term and Index are the end of its write-ahead log. They are read only if there is no quorum.
@@ -76,17 +75,17 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 		}
 	}
 	data, err := snapshot.ReadDataDir(ctx, database(n.DataDir))
-	if l.Lists, l.Addresses = n.lists(ctx, data), checks.OwnAddresses(); err == nil {
-		l.Members, l.Revision = members.Labels(members.Data, l.Lists), data.Revision
+	if l.Lists, l.Addresses = n.lists(ctx, data), nodecheck.OwnAddresses(); err == nil {
+		l.Members, l.Revision = MemberLabels(ListedByData, l.Lists), data.Revision
 	}
-	if quota := checks.QuotaOf(n.host()); quota.From != "" {
+	if quota := nodecheck.QuotaOf(n.host()); quota.From != "" {
 		l.Quota = quota.Limit()
 	}
 	if !journal.UnderWay() {
 		l.Obstacles = append(l.Obstacles, n.outsiders(ctx, data)...)
 	}
 	if l.Quorum && !journal.UnderWay() {
-		l.Obstacles = append(l.Obstacles, n.obstacles(checks.LockKind, checks.Lock(ctx, n.host()))...)
+		l.Obstacles = append(l.Obstacles, n.obstacles(nodecheck.LockKind, nodecheck.Lock(ctx, n.host()))...)
 	}
 	if err == nil && len(l.Members) == 1 && l.Revision < restore.DefaultBump && blank(ctx, database(n.DataDir)) {
 		l.Quorum, err = false, errBlank

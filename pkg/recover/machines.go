@@ -12,30 +12,29 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/role"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-func (n *Node) machineStore(data machines.Ranger, revision int64) machines.Store {
+func (n *Node) machineStore(data Ranger, revision int64) MachineStore {
 	_, keys, _ := n.encryption() // what can't be decrypted is compared by its revisions
-	return machines.Store{Data: data, Revision: revision, Prefix: n.prefix().of(usualPrefix), Keys: keys}
+	return MachineStore{Data: data, Revision: revision, Prefix: n.prefix().of(usualPrefix), Keys: keys}
 }
 
 // compareMachines returns the versions of today's kubelets, and the machines that have changed since some data. It gives up
 // after some seconds.
-func (n *Node) compareMachines(ctx context.Context, restored *past.Records) (kubelets map[string]string, changes machines.Changes) {
+func (n *Node) compareMachines(ctx context.Context, restored *past.Records) (kubelets map[string]string, changes MachineChanges) {
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, nodesLimit))
 	defer cancel()
-	unread := func() machines.Changes {
+	unread := func() MachineChanges {
 		if ctx.Err() != nil {
-			return machines.Changes{Unknown: "reading the Nodes takes longer than --timeout; those that have joined are kept all the same"}
+			return MachineChanges{Unknown: "reading the Nodes takes longer than --timeout; those that have joined are kept all the same"}
 		}
-		return machines.Changes{Unknown: machines.NoNewerData}
+		return MachineChanges{Unknown: NoNewerData}
 	}
 	data, done, err := openPinned(ctx, database(n.DataDir))
 	if err != nil {
@@ -48,35 +47,35 @@ func (n *Node) compareMachines(ctx context.Context, restored *past.Records) (kub
 	if err != nil || failed != nil || newest != revision && !writtenAfter(ctx, data, revision) {
 		return kubelets, unread()
 	}
-	backup, err := machines.Read(ctx, n.machineStore(restored, 0))
-	today, failed := machines.Read(ctx, n.machineStore(data, 0))
+	backup, err := ReadMachines(ctx, n.machineStore(restored, 0))
+	today, failed := ReadMachines(ctx, n.machineStore(data, 0))
 	if err != nil || failed != nil {
 		return kubelets, unread()
 	}
-	return kubelets, machines.Compare(backup, today, revision)
+	return kubelets, CompareMachines(backup, today, revision)
 }
 
 // keepMachines carries today's machines over from the old data, which may be nil. Unless write is set, it only records
 // what another node has done.
 func (r *run) keepMachines(ctx context.Context, c corrector, plan *Plan, old *past.Records, write bool) error {
-	backup, err := machines.Read(ctx, r.machineStore(newCluster{c.client}, c.restored)) // without any node's corrections
+	backup, err := ReadMachines(ctx, r.machineStore(newCluster{c.client}, c.restored)) // without any node's corrections
 	if errors.Is(err, rpctypes.ErrCompacted) {
 		return nil // Kubernetes has been running for minutes
 	}
 	if err != nil {
 		return err
 	}
-	recovery := machines.Recovery{Backup: backup, Revision: plan.Revision, Lost: plan.Lost}
+	recovery := MachineRecovery{Backup: backup, Revision: plan.Revision, Lost: plan.Lost}
 	for _, m := range plan.Members {
 		recovery.Members = append(recovery.Members, m.Name)
 	}
 	if old != nil {
-		recovery.Today, err = machines.Read(ctx, r.machineStore(old, 0))
+		recovery.Today, err = ReadMachines(ctx, r.machineStore(old, 0))
 		if err != nil {
 			return err
 		}
 	}
-	result, writes, err := machines.Keep(ctx, recovery)
+	result, writes, err := KeepMachines(ctx, recovery)
 	if err != nil {
 		return err
 	}
@@ -101,14 +100,14 @@ func (r *run) keepMachines(ctx context.Context, c corrector, plan *Plan, old *pa
 // enrol makes this node a control plane node, if the restored state doesn't have it as one. k3s does that by itself when it
 // starts, and has no kubelet.conf.
 func (r *run) enrol(ctx context.Context, client *clientv3.Client) error {
-	name := machines.NameIn(filepath.Join(r.Kubernetes, "kubelet.conf"))
+	name := NodeNameIn(filepath.Join(r.Kubernetes, "kubelet.conf"))
 	if name == "" {
 		return nil
 	}
-	kv, err := machines.Enrol(ctx, r.machineStore(newCluster{client}, 0), name, time.Now())
-	if errors.Is(err, machines.ErrEncrypted) {
+	kv, err := Enrol(ctx, r.machineStore(newCluster{client}, 0), name, time.Now())
+	if errors.Is(err, ErrEncryptedNodes) {
 		r.say("%s", warning.AdvisoryLine("%s is no control plane node in the restored state, and %s; afterwards, restart its kubelet, and run: %s",
-			name, err, command.Join([]string{"kubectl", "label", "node", name, role.Labels()[0] + "="})))
+			name, err, command.Join([]string{"kubectl", "label", "node", name, discover.RoleLabels()[0] + "="})))
 		return nil
 	}
 	if err != nil || kv == nil {
@@ -130,7 +129,7 @@ func (r *run) enrol(ctx context.Context, client *clientv3.Client) error {
 // newCluster reads the restored etcd.
 type newCluster struct{ client *clientv3.Client }
 
-// Range implements [machines.Ranger].
+// Range implements [Ranger].
 func (s newCluster) Range(ctx context.Context, span past.Span, revision int64) iter.Seq2[past.KeyValue, error] {
 	options := []clientv3.OpOption{clientv3.WithRange(span.End), clientv3.WithLimit(500), clientv3.WithRev(revision)}
 	if span.KeysOnly {
@@ -161,7 +160,7 @@ func (j *Journal) silent(ctx context.Context, client *clientv3.Client) ([]string
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range j.machines.With(machines.Joined) {
+	for _, name := range j.machines.With(MachineJoined) {
 		exists := clientv3.Compare(clientv3.Version(prefix.of(nodeKeys)+name), ">", 0)
 		noLease := clientv3.Compare(clientv3.Version(prefix.of(leaseKeys)+name), "=", 0)
 		answer, err := client.Txn(ctx).If(exists, noLease).Commit()
@@ -178,7 +177,7 @@ func (j *Journal) silent(ctx context.Context, client *clientv3.Client) ([]string
 // gone returns those of the silent nodes that have left the cluster, or its control plane.
 func (j *Journal) gone(silent []string) (names []string) {
 	for _, name := range silent {
-		if slices.Contains(j.machines.Retired, name) || slices.Contains(j.machines.With(machines.Left), name) {
+		if slices.Contains(j.machines.Retired, name) || slices.Contains(j.machines.With(MachineLeft), name) {
 			names = append(names, name)
 		}
 	}

@@ -11,8 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/role"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
@@ -29,7 +28,7 @@ func wantNodes(t *testing.T, client *clientv3.Client, want ...string) {
 	var got []string
 	err := each(t.Context(), client, nodeKeys, func(key string, value []byte, _ int64) error {
 		pods, _ := field(value, "spec", "podCIDR")
-		label, _ := field(value, "metadata", "labels", role.Labels()[0])
+		label, _ := field(value, "metadata", "labels", discover.RoleLabels()[0])
 		got = append(got, fmt.Sprint(key[len(nodeKeys):], " ", pods, " ", label != nil))
 		return nil
 	})
@@ -42,7 +41,7 @@ func wantNodes(t *testing.T, client *clientv3.Client, want ...string) {
 func TestMachinesAreKept(t *testing.T) {
 	t.Parallel()
 	p := newPlane(t, 2)
-	first, client, control := p.nodes[0], p.nodes[0].open(), role.Labels()[0]
+	first, client, control := p.nodes[0], p.nodes[0].open(), discover.RoleLabels()[0]
 	registerNode(t, client, "node0", control, "10.244.0.0/24")
 	registerNode(t, client, "former", control, "10.244.1.0/24")
 	registerNode(t, client, "sold", "pool", "10.244.2.0/24")
@@ -85,7 +84,7 @@ func TestMachinesAreKept(t *testing.T) {
 		put(t, n.Kubernetes, map[string]string{"kubelet.conf": user})
 		n.lose()
 	}
-	if needs, _ := first.NeedsOf(t.Context(), snapshot); needs.Machines.Unknown != machines.NoNewerData {
+	if needs, _ := first.NeedsOf(t.Context(), snapshot); needs.Machines.Unknown != NoNewerData {
 		t.Errorf("without data, the plan has %+v", needs.Machines)
 	}
 	p.recover(Options{Snapshot: snapshot}, Options{})
@@ -97,7 +96,7 @@ func TestPodsAvoidWhatIsMissing(t *testing.T) {
 	own := etcdtest.Start(t, 1, etcdtest.Options{}).Sources()[0]
 	write(t, own.Client.Raw(), leaseKeys+"sold", leaseKeys+"slow", leaseKeys+"deleted-by-accident")
 	j := &Journal{Node: Node{Kubernetes: t.TempDir()}, State: State{Plan: &Plan{Lost: []string{"lost"}}}, NewRevision: 3} // only the last has reported
-	j.machines.Nodes = []machines.Change{{Node: "sold", Fate: machines.Left}, {Node: "deleted-by-accident", Fate: machines.Left}}
+	j.machines.Nodes = []MachineChange{{Node: "sold", Fate: MachineLeft}, {Node: "deleted-by-accident", Fate: MachineLeft}}
 	if got := j.unfit(t.Context(), own); !slices.Equal(got, []string{"lost", "sold"}) {
 		t.Errorf("the test pod avoids %q", got)
 	}

@@ -15,10 +15,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/advice"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -53,15 +52,15 @@ func (n *Node) Meet(ctx context.Context, members []restore.Target, port int) []O
 		testing.Go(func() { found[len(others)+i] = reachEtcd(context.WithoutCancel(ctx), m) })
 		testing.Go(func() {
 			found[i] = peers.reach(ctx, m, own)
-			for _, called := heard.Load(m.Name); !called && wait.Sleep(ctx, meetEvery) == nil; {
+			for _, called := heard.Load(m.Name); !called && deadline.Sleep(ctx, meetEvery) == nil; {
 				_, called = heard.Load(m.Name)
 			}
 		})
 	}
 	testing.Wait()
-	_ = wait.Sleep(ctx, 3*meetEvery) // for the last answer to arrive
+	_ = deadline.Sleep(ctx, 3*meetEvery) // for the last answer to arrive
 	if len(others) > 0 {
-		found = append(found, n.obstacles(BadCertificate, checks.PeerCertificates(n.host())))
+		found = append(found, n.obstacles(BadCertificate, nodecheck.PeerCertificates(n.host())))
 	}
 	return slices.Concat(found...)
 }
@@ -75,7 +74,7 @@ func (p *peers) reach(ctx context.Context, m restore.Target, own State) []Obstac
 		connected atomic.Bool
 	)
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{ConnectDone: func(_, _ string, err error) { connected.CompareAndSwap(false, err == nil) }})
-	for ; ctx.Err() == nil; _ = wait.Sleep(ctx, meetEvery) {
+	for ; ctx.Err() == nil; _ = deadline.Sleep(ctx, meetEvery) {
 		_, err := p.tell(ctx, m, own)
 		if err == nil {
 			return nil

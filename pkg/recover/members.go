@@ -10,11 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/members"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -23,22 +22,22 @@ import (
 const nodesLimit = 5 * time.Second
 
 // lists returns the members according to this node's etcd, data and manifest. data is nil if it can't be read.
-func (n *Node) lists(ctx context.Context, data *snapshot.DataDir) (lists []members.List) {
-	for _, answer := range members.Ask(ctx, n.host(), n.PeerURLs[:min(1, len(n.PeerURLs))]...) {
+func (n *Node) lists(ctx context.Context, data *snapshot.DataDir) (lists []MemberList) {
+	for _, answer := range AskPeers(ctx, n.host(), n.PeerURLs[:min(1, len(n.PeerURLs))]...) {
 		if len(answer.Members) > 0 {
-			lists = append(lists, members.List{Source: members.Etcd, Members: answer.Members, Binding: true})
+			lists = append(lists, MemberList{Source: ListedByEtcd, Members: answer.Members, Binding: true})
 		}
 	}
 	if data == nil {
-		return append(lists, members.OfManifest(n.host()))
+		return append(lists, ListOfManifest(n.host()))
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, nodesLimit))
 	defer cancel()
-	own, nodes := members.Stored(members.Data, true, data.Members, data.Version), n.nodesIn(ctx, members.Nodes, data.Database)
+	own, nodes := StoredMembers(ListedByData, true, data.Members, data.Version), n.nodesIn(ctx, ListedByNodes, data.Database)
 	if n.host().Pod(node.Etcd) {
-		return append(lists, own, nodes, members.OfManifest(n.host()))
+		return append(lists, own, nodes, ListOfManifest(n.host()))
 	}
-	return append(lists, own, members.OfManifest(n.host()), members.Hosting(nodes, own)) // last, because a Node doesn't name its member
+	return append(lists, own, ListOfManifest(n.host()), Hosting(nodes, own)) // last, because a Node doesn't name its member
 }
 
 // outsiders returns an obstacle for each API server that a recovery would leave running, because its node has no member.
@@ -49,42 +48,42 @@ func (n *Node) outsiders(ctx context.Context, data *snapshot.DataDir) (found []O
 	limit := deadline.Scale(ctx, nodesLimit)
 	reading, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	nodes := n.nodesIn(reading, members.Nodes, data.Database)
+	nodes := n.nodesIn(reading, ListedByNodes, data.Database)
 	if len(nodes.Members) == 0 && errors.Is(reading.Err(), context.DeadlineExceeded) {
 		problem := fmt.Sprintf("it is not known whether an API server runs on a node without a member: the Nodes were not read from the data in %s", limit)
-		return []Obstacle{n.obstacle(checks.LostKind, problem, "raise --timeout")}
+		return []Obstacle{n.obstacle(nodecheck.LostKind, problem, "raise --timeout")}
 	}
 	fix := "move the manifests of kube-apiserver, kube-controller-manager and kube-scheduler out of /etc/kubernetes/manifests, and back after the recovery"
 	if n.kind == node.K3s {
 		fix = "stop k3s, and start it again after the recovery: " + n.host().System().Stop()
 	}
 	_, port, _ := net.SplitHostPort(n.APIServer) // apiServerAddress has joined them
-	for _, name := range members.Outsiders(ctx, nodes, members.Of(members.Data, true, data.Members), port) {
-		found = append(found, Obstacle{Kind: checks.LostKind, Member: name, Problem: "it has no member of etcd, so the recovery would not stop its API server", Fix: fix})
+	for _, name := range Outsiders(ctx, nodes, ListOf(ListedByData, true, data.Members), port) {
+		found = append(found, Obstacle{Kind: nodecheck.LostKind, Member: name, Problem: "it has no member of etcd, so the recovery would not stop its API server", Fix: fix})
 	}
 	return found
 }
 
 // listsOf returns the members according to a backup.
-func (n *Node) listsOf(ctx context.Context, file *snapshot.File) []members.List {
-	own, nodes := members.Stored(members.Backup, false, file.Members, file.Version), n.nodesIn(ctx, members.BackupNodes, file.Path)
+func (n *Node) listsOf(ctx context.Context, file *snapshot.File) []MemberList {
+	own, nodes := StoredMembers(ListedByBackup, false, file.Members, file.Version), n.nodesIn(ctx, ListedByBackupNodes, file.Path)
 	if !n.host().Pod(node.Etcd) {
-		nodes = members.Hosting(nodes, own)
+		nodes = Hosting(nodes, own)
 	}
-	return []members.List{own, nodes}
+	return []MemberList{own, nodes}
 }
 
-func (n *Node) nodesIn(ctx context.Context, source members.Source, path string) members.List {
+func (n *Node) nodesIn(ctx context.Context, source ListSource, path string) MemberList {
 	p, err := pin(ctx, path)
 	if err != nil {
-		return members.List{Source: source}
+		return MemberList{Source: source}
 	}
 	defer p.close()
-	return members.OfNodes(ctx, source, p.db, n.prefix().of(nodeKeys), cmp.Or(n.PeerURLs...))
+	return ListOfNodes(ctx, source, p.db, n.prefix().of(nodeKeys), cmp.Or(n.PeerURLs...))
 }
 
 // chooseMembers gives a plan its members, and returns those that are left out.
-func (r *run) chooseMembers(ctx context.Context, file *snapshot.File, plan *Plan) ([]members.Other, error) {
+func (r *run) chooseMembers(ctx context.Context, file *snapshot.File, plan *Plan) ([]OtherMember, error) {
 	plan.Members = r.Members
 	if last := r.journal.State.Plan; plan.GivenUp && last != nil {
 		if plan.Members == nil {
@@ -95,19 +94,19 @@ func (r *run) chooseMembers(ctx context.Context, file *snapshot.File, plan *Plan
 	data, _ := snapshot.ReadDataDir(ctx, database(r.DataDir)) // it may be lost
 	own, backup := r.lists(ctx, data), r.listsOf(ctx, file)
 	if data == nil || data.Revision < plan.Revision { // otherwise the node knows better: one may have been replaced since
-		backup = members.Bind(backup)
+		backup = BindMembers(backup)
 	}
 	lists := slices.Concat(own, backup)
 	if plan.Members == nil {
-		chosen := members.Alone(ctx, r.host(), lists, members.Member{Name: r.Member, PeerURLs: r.PeerURLs}, r.Lost)
+		chosen := MemberAlone(ctx, r.host(), lists, ListedMember{Name: r.Member, PeerURLs: r.PeerURLs}, r.Lost)
 		if len(chosen.Unknown) > 0 {
 			return nil, fmt.Errorf("%w: the name or the address of the member %s is not known", ErrRefused, strings.Join(chosen.Unknown, ", "))
 		}
-		plan.Members = members.Targets(chosen.Planned)
+		plan.Members = MemberTargets(chosen.Planned)
 	}
-	others := members.Compare(lists, members.OfTargets(plan.Members), r.Lost, nil)
+	others := CompareMembers(lists, ListOfTargets(plan.Members), r.Lost, nil)
 	for _, o := range others {
-		if name := members.NodeName(o.Member, lists); o.Lost && !r.host().Pod(node.Etcd) && !slices.Contains(plan.Lost, name) && !plan.has(name) {
+		if name := NodeName(o.ListedMember, lists); o.Lost && !r.host().Pod(node.Etcd) && !slices.Contains(plan.Lost, name) && !plan.has(name) {
 			plan.Lost = append(slices.Clone(plan.Lost), name) // its kubelet is not waited for
 		}
 	}
@@ -120,7 +119,7 @@ func (j *Journal) oneCluster(ctx context.Context, sources []etcd.Source) error {
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
 	var (
-		planned = members.Labels(members.Data, []members.List{{Source: members.Data, Members: members.OfTargets(j.State.Plan.Members)}})
+		planned = MemberLabels(ListedByData, []MemberList{{Source: ListedByData, Members: ListOfTargets(j.State.Plan.Members)}})
 		cluster etcd.ID
 	)
 	for _, name := range planned {
@@ -140,7 +139,7 @@ func (j *Journal) oneCluster(ctx context.Context, sources []etcd.Source) error {
 		listed = slices.DeleteFunc(listed, func(m etcd.Member) bool {
 			return j.Node.kind == node.K3s && m.Name != "" && !m.Learner && !slices.Contains(planned, m.Name)
 		})
-		if has := members.Labels(members.Etcd, []members.List{members.Of(members.Etcd, true, listed)}); !slices.Equal(has, planned) {
+		if has := MemberLabels(ListedByEtcd, []MemberList{ListOf(ListedByEtcd, true, listed)}); !slices.Equal(has, planned) {
 			return fmt.Errorf("%s has the members %s, not %s", name, strings.Join(has, ", "), strings.Join(planned, ", "))
 		}
 	}
@@ -149,16 +148,16 @@ func (j *Journal) oneCluster(ctx context.Context, sources []etcd.Source) error {
 
 // oldMembers returns a problem for each member that was left out, and whose etcd still answers.
 func (j *Journal) oldMembers(ctx context.Context) (problems []string) {
-	peers := members.URLs(j.leftOut, checks.OwnAddresses())
+	peers := PeerURLs(j.leftOut, nodecheck.OwnAddresses())
 	if len(peers) == 0 {
 		return nil
 	}
-	answers := members.Ask(ctx, j.Node.host(), append(peers, j.Node.PeerURLs...)...)
+	answers := AskPeers(ctx, j.Node.host(), append(peers, j.Node.PeerURLs...)...)
 	cluster := answers[cmp.Or(j.Node.PeerURLs...)].Cluster
 	for _, o := range j.leftOut {
 		if slices.ContainsFunc(o.PeerURLs, func(peer string) bool {
 			a := answers[peer]
-			return a.Reply == members.Runs && (a.Cluster != cluster || cluster == "") // a new member may have that address too
+			return a.Reply == PeerRuns && (a.Cluster != cluster || cluster == "") // a new member may have that address too
 		}) {
 			problems = append(problems, fmt.Sprintf("the old etcd still runs on %s, and is not part of the new cluster: switch that machine off", o))
 		}

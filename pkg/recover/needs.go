@@ -11,10 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
@@ -33,9 +32,9 @@ type Needs struct {
 	// that in its [Review].
 	Owner *discover.Owner `json:",omitempty"`
 	// Origin is the control plane that has written the data.
-	Origin checks.Origin `json:",omitzero"`
+	Origin nodecheck.Origin `json:",omitzero"`
 	// Machines are those that have joined or left since the data was written.
-	Machines machines.Changes `json:",omitzero"`
+	Machines MachineChanges `json:",omitzero"`
 }
 
 // Database returns the path of the database that this node would offer to the others: the one from before the last
@@ -122,7 +121,7 @@ func (n *Node) CheckSurvivor(ctx context.Context, o Options) error {
 	needs, err := n.NeedsOf(ctx, database(n.DataDir))
 	switch found := without(n.Lacks(needs), o.Overruled); {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w: %w: %w", ErrRefused, checks.ErrNoData, err)
+		return fmt.Errorf("%w: %w: %w", ErrRefused, nodecheck.ErrNoData, err)
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	case needs.Owner != nil && !o.OverrideOwner:
@@ -141,7 +140,7 @@ func (n *Node) Lacks(needs Needs) (found []Obstacle) {
 		}
 	}
 	if needs.Restored > 0 {
-		found = append(found, n.obstacles(checks.QuotaKind, checks.Quota(n.host(), needs.Restored))...)
+		found = append(found, n.obstacles(nodecheck.QuotaKind, nodecheck.Quota(n.host(), needs.Restored))...)
 	}
 	mismatches := n.mismatches(context.Background(), needs.Origin) // checkOrigin asks again, with the user's timeout
 	fix := "add that key to the API server's --encryption-provider-config"

@@ -14,10 +14,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // ObstacleKind is a kind of [Obstacle].
@@ -40,7 +40,7 @@ const (
 func Uncertain() []ObstacleKind {
 	return []ObstacleKind{
 		BadCertificate, NoKubelet, UnknownKeys, ClosedPort, ClosedPeerPort, node.RestartObstacle,
-		checks.LostKind, checks.CAKind, checks.VersionKind, checks.FlagsKind,
+		nodecheck.LostKind, nodecheck.CAKind, nodecheck.VersionKind, nodecheck.FlagsKind,
 	}
 }
 
@@ -90,10 +90,10 @@ func (e *ObstacleError) lines(format string, text func(Obstacle) string) []strin
 // Obstacles returns what would make any recovery fail on this node. [Node.Lacks] and [Node.Meet] find those that depend
 // on the data and on the other nodes.
 func (n *Node) Obstacles() []Obstacle {
-	found := append(n.badCertificates(time.Now()), n.obstacles(BadCertificate, checks.Credentials(n.host()))...)
-	found = slices.Concat(found, n.obstacles(checks.AddressKind, checks.Addresses(n.host())), n.obstacles(checks.VolumeKind, checks.Volume(n.host())))
+	found := append(n.badCertificates(time.Now()), n.obstacles(BadCertificate, nodecheck.Credentials(n.host()))...)
+	found = slices.Concat(found, n.obstacles(nodecheck.AddressKind, nodecheck.Addresses(n.host())), n.obstacles(nodecheck.VolumeKind, nodecheck.Volume(n.host())))
 	if len(found) == 0 { // otherwise they are replaced anyway
-		found = n.obstacles(BadCertificate, checks.Certificates(n.host()))
+		found = n.obstacles(BadCertificate, nodecheck.CertificatesForRecovery(n.host()))
 	}
 	if _, err := n.trust(); err != nil {
 		found = append(found, n.obstacle(BadCertificate, err.Error(), "give etcd a --peer-cert-file, a --peer-key-file and a --peer-trusted-ca-file"))
@@ -105,7 +105,8 @@ func (n *Node) Obstacles() []Obstacle {
 	if _, _, err := n.encryption(); err != nil {
 		found = append(found, n.obstacle(UnknownKeys, "can't read the API server's encryption keys: "+err.Error(), "check the file that kube-apiserver has as --encryption-provider-config"))
 	}
-	found = slices.Concat(found, n.obstacles(checks.FlagsKind, checks.Flags("/", n.host())), n.obstacles(checks.K3sKind, checks.K3sServer(n.service)))
+	found = slices.Concat(found, n.obstacles(nodecheck.FlagsKind, nodecheck.FlagsForRecovery("/",
+		n.host())), n.obstacles(nodecheck.K3sKind, nodecheck.K3sServer(n.service)))
 	if n.host().Pod(node.APIServer) && kubeletIsDown("/") {
 		found = append(found, n.obstacle(NoKubelet, "the kubelet doesn't run, so nothing would stop or start the control plane", "start it: systemctl start kubelet"))
 	}
@@ -120,7 +121,7 @@ func (n *Node) obstacle(kind ObstacleKind, problem, fix string) Obstacle {
 	return Obstacle{Kind: kind, Member: n.Member, Problem: problem, Fix: fix}
 }
 
-func (n *Node) obstacles(kind ObstacleKind, findings []checks.Finding) (found []Obstacle) {
+func (n *Node) obstacles(kind ObstacleKind, findings []nodecheck.Finding) (found []Obstacle) {
 	for _, f := range findings {
 		found = append(found, n.obstacle(kind, f.Problem, f.Fix))
 	}
@@ -156,7 +157,7 @@ func (n *Node) badCertificates(now time.Time) (found []Obstacle) {
 		}
 		c, err := readCertificate(file, n.file(flag.part, flag.key))
 		if err == nil && flag.key == "" {
-			err = checks.ParseCAs(flag.part, flag.certificate, file)
+			err = nodecheck.ParseCAs(flag.part, flag.certificate, file)
 		}
 		switch {
 		case errors.Is(err, fs.ErrPermission): // only root can recover, and it may read everything
@@ -184,7 +185,7 @@ func (n *Node) badCertificates(now time.Time) (found []Obstacle) {
 
 // clientExpiry returns when the client certificate in a kubeconfig expires, or zero if it has none.
 func clientExpiry(kubeconfig string) time.Time {
-	config, err := safeyaml.KubeconfigFile(kubeconfig)
+	config, err := input.KubeconfigFile(kubeconfig)
 	if err != nil || config.Contexts[config.CurrentContext] == nil {
 		return time.Time{}
 	}

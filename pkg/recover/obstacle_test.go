@@ -24,9 +24,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
@@ -215,9 +215,9 @@ func TestObstacles(t *testing.T) {
 			d.issue("etcd/server", etcdtest.Leaf{NotBefore: time.Now().Add(time.Hour), NotAfter: time.Now().Add(2 * time.Hour)})
 		}, BadCertificate, "clock"},
 		"nothing to prove itself": {func(d *disk) { d.remove("etcd/ca.key"); d.set(etcdPod, "--peer-cert-file=") }, BadCertificate, "--peer-cert-file"},
-		"an address that is gone": {func(d *disk) { d.set(etcdPod, "--listen-peer-urls=https://192.0.2.7:2380") }, checks.AddressKind, "192.0.2.7, which this node doesn't have"},
+		"an address that is gone": {func(d *disk) { d.set(etcdPod, "--listen-peer-urls=https://192.0.2.7:2380") }, nodecheck.AddressKind, "192.0.2.7, which this node doesn't have"},
 		"all addresses":           {change: func(d *disk) { d.set(etcdPod, "--listen-peer-urls=https://0.0.0.0:2380") }},
-		"data beside the volume":  {func(d *disk) { d.set(etcdPod, "--data-dir=/var/lib/etcd-from-backup") }, checks.VolumeKind, "not on a hostPath volume"},
+		"data beside the volume":  {func(d *disk) { d.set(etcdPod, "--data-dir=/var/lib/etcd-from-backup") }, nodecheck.VolumeKind, "not on a hostPath volume"},
 		"data below the volume":   {change: func(d *disk) { d.set(etcdPod, "--data-dir=/var/lib/etcd/restored/") }},
 		"another node's certificate": {func(d *disk) {
 			d.issue("etcd/server", etcdtest.Leaf{Names: []string{"192.0.2.7"}})
@@ -349,11 +349,11 @@ func TestCheckSurvivor(t *testing.T) {
 	small.set(etcdPod, "--quota-backend-bytes=1000")
 	full := small.node()
 	full.DataDir, full.Health = n.DataDir, ""
-	if found, ok := errors.AsType[*ObstacleError](full.CheckSurvivor(t.Context(), Options{})); !ok || found.Obstacles[0].Kind != checks.QuotaKind {
+	if found, ok := errors.AsType[*ObstacleError](full.CheckSurvivor(t.Context(), Options{})); !ok || found.Obstacles[0].Kind != nodecheck.QuotaKind {
 		t.Errorf("over the quota: %v", found)
 	}
 	full.DataDir = t.TempDir()
-	if err := full.CheckSurvivor(t.Context(), Options{}); !errors.Is(err, checks.ErrNoData) {
+	if err := full.CheckSurvivor(t.Context(), Options{}); !errors.Is(err, nodecheck.ErrNoData) {
 		t.Errorf("without data: %v", err)
 	}
 	const node = `{"kind":"Node","apiVersion":"v1","metadata":{"name":"node0","annotations":{"cluster.x-k8s.io/cluster-name":"prod"}}}`

@@ -8,22 +8,22 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
-func (n *Node) objects(data past.Source) checks.Objects {
+func (n *Node) objects(data past.Source) nodecheck.Objects {
 	_, keys, _ := n.encryption() // what can't be decrypted is not compared
-	return checks.Objects{Data: data, Prefix: n.prefix().of(usualPrefix), Keys: keys, K3s: n.kind == node.K3s}
+	return nodecheck.Objects{Data: data, Prefix: n.prefix().of(usualPrefix), Keys: keys, K3s: n.kind == node.K3s}
 }
 
 // originOf returns what a snapshot or a database says about its control plane. own is false for a backup.
-func (n *Node) originOf(ctx context.Context, path string, own bool) checks.Origin {
+func (n *Node) originOf(ctx context.Context, path string, own bool) nodecheck.Origin {
 	data, done, err := openPinned(ctx, path)
 	if err != nil { // restoring it reports that
-		return checks.Origin{}
+		return nodecheck.Origin{}
 	}
 	defer done()
 	return n.objects(data).Origin(ctx, own)
@@ -41,8 +41,8 @@ func (n *Node) kubeletVersions(ctx context.Context) map[string]string {
 	return n.objects(data).Kubelets(ctx)
 }
 
-func (n *Node) versions(ctx context.Context, o checks.Origin) checks.Versions {
-	return checks.Versions{Host: n.host(), Member: n.name(), Origin: o, Running: func() string { return n.runningKubernetes(ctx) }}
+func (n *Node) versions(ctx context.Context, o nodecheck.Origin) nodecheck.Versions {
+	return nodecheck.Versions{Host: n.host(), Member: n.name(), Origin: o, Running: func() string { return n.runningKubernetes(ctx) }}
 }
 
 // runningKubernetes returns the version of this node's API server, or "" if it doesn't answer.
@@ -58,22 +58,22 @@ func (n *Node) runningKubernetes(ctx context.Context) string {
 	return version.GitVersion
 }
 
-func (n *Node) otherCA(o checks.Origin) []checks.Finding {
-	return checks.OtherCA(o, n.authority(), n.file(node.APIServer, "client-ca-file"))
+func (n *Node) otherCA(o nodecheck.Origin) []nodecheck.Finding {
+	return nodecheck.OtherCA(o, n.authority(), n.file(node.APIServer, "client-ca-file"))
 }
 
 // mismatches returns an obstacle for each way in which this node is not the control plane that has written some data.
-func (n *Node) mismatches(ctx context.Context, o checks.Origin) []Obstacle {
+func (n *Node) mismatches(ctx context.Context, o nodecheck.Origin) []Obstacle {
 	identity := n.otherCA(o)
 	if identity == nil { // otherwise that says it all
-		identity = checks.OtherSigner(n.host(), o)
+		identity = nodecheck.OtherSigner(n.host(), o)
 	}
 	other, older := n.versions(ctx, o).Other()
-	found := append(n.obstacles(checks.CAKind, identity), n.obstacles(checks.VersionKind, other)...)
-	found = append(found, n.obstacles(checks.K3sKind, checks.Bootstrap(n.service, o))...)
-	found = append(found, n.obstacles(checks.FlagsKind, checks.OtherPrefix(n.host(), o, n.prefix().of(usualPrefix)))...)
+	found := append(n.obstacles(nodecheck.CAKind, identity), n.obstacles(nodecheck.VersionKind, other)...)
+	found = append(found, n.obstacles(nodecheck.K3sKind, nodecheck.Bootstrap(n.service, o))...)
+	found = append(found, n.obstacles(nodecheck.FlagsKind, nodecheck.OtherPrefix(n.host(), o, n.prefix().of(usualPrefix)))...)
 	if nodes, f := n.versions(ctx, o).NewerKubelets(); older && nodes != "" {
-		found = append(found, Obstacle{Kind: checks.VersionKind, Member: nodes, Problem: f.Problem, Fix: f.Fix})
+		found = append(found, Obstacle{Kind: nodecheck.VersionKind, Member: nodes, Problem: f.Problem, Fix: f.Fix})
 	}
 	return found
 }
@@ -99,7 +99,7 @@ func (r *run) checkOrigin(ctx context.Context, plan *Plan) error {
 		lines, kinds = append(lines, o.Problem, "on "+o.Member+", "+o.Fix), append(kinds, string(o.Kind))
 	}
 	again := "then start again on all nodes"
-	if !slices.Contains(kinds, checks.K3sKind) {
+	if !slices.Contains(kinds, nodecheck.K3sKind) {
 		again += "; only if you know that it is safe to go on, add --overrule " + strings.Join(slices.Compact(kinds), ",")
 	}
 	lines = append(lines, again)

@@ -12,12 +12,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 func TestBackupWithoutACA(t *testing.T) {
@@ -77,7 +77,7 @@ func TestOtherOrigin(t *testing.T) {
 
 	// A node that is only told the plan refuses it too. Once both are overruled, it gets as far as the key.
 	for want, overruled := range map[string][]ObstacleKind{
-		"--overrule ca,version": nil, "--overrule version": {checks.CAKind}, "needs the encryption key": {checks.CAKind, checks.VersionKind},
+		"--overrule ca,version": nil, "--overrule version": {nodecheck.CAKind}, "needs the encryption key": {nodecheck.CAKind, nodecheck.VersionKind},
 	} {
 		members := []restore.Target{{Name: "node0", PeerURLs: []string{"https://10.0.0.1:2380"}}}
 		_, err := (&run{Node: n, journal: &Journal{}}).prepare(t.Context(), &Plan{ID: "id", SHA256: file.SHA256, Members: members, Overruled: overruled})

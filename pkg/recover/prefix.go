@@ -3,8 +3,8 @@ package recover
 import (
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
 const usualPrefix = "/registry/"

@@ -17,13 +17,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/hashes"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/agents"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/machines"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/hashes"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -44,7 +42,7 @@ type Proof struct {
 	// without pods could not be asked.
 	Strays map[string][]string `json:"strayPods,omitempty"`
 	// Agents is what the restored state lacks of the backup agents.
-	Agents []agents.Gap `json:"agents,omitempty"`
+	Agents []AgentGap `json:"agents,omitempty"`
 	// Gone are those of Silent that have left the cluster since the restored state, or are no members any more.
 	Gone []string `json:"goneNodes,omitempty"`
 }
@@ -75,7 +73,7 @@ func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, err
 		if err := j.missing(ctx, own.Client.Raw(), p); err != nil {
 			p.Problems = append(p.Problems, err.Error())
 		}
-		p.Agents = agents.Compare(j.Node.agentStates(ctx, past.Live{Client: own.Client}, database(j.Node.old())))
+		p.Agents = CompareAgents(j.Node.agentStates(ctx, past.Live{Client: own.Client}, database(j.Node.old())))
 	}
 	if j.untold && ctx.Err() == nil {
 		j.told()
@@ -86,8 +84,8 @@ func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, err
 // within tries something until it works, or until the time is up. A node that was restarted in the last step may finish
 // before its pods run again.
 func within(ctx context.Context, limit time.Duration, try func() error) error {
-	for deadline := time.Now().Add(limit); ; {
-		if err := try(); err == nil || time.Now().After(deadline) || wait.Sleep(ctx, time.Second) != nil {
+	for until := time.Now().Add(limit); ; {
+		if err := try(); err == nil || time.Now().After(until) || deadline.Sleep(ctx, time.Second) != nil {
 			return err
 		}
 	}
@@ -120,7 +118,7 @@ func (p *Proof) compareOnce(ctx context.Context, members []etcd.Source) error {
 
 // kubernetes returns a client of this node's own API server.
 func (n *Node) kubernetes() (coreclient.CoreV1Interface, error) {
-	config, err := safeyaml.RESTConfig("https://"+n.APIServer, n.host().Keys().Admin)
+	config, err := input.RESTConfig("https://"+n.APIServer, n.host().Keys().Admin)
 	if err != nil {
 		return nil, fmt.Errorf("no pod was created to test Kubernetes: %w", err)
 	}
@@ -159,7 +157,7 @@ func schedule(ctx context.Context, pods coreclient.PodInterface, limit time.Dura
 		return "", fmt.Errorf("create a test pod: %w", err)
 	}
 	defer func() { err = errors.Join(err, remove()) }()
-	for deadline := time.Now().Add(limit); ; {
+	for until := time.Now().Add(limit); ; {
 		created, err := pods.Get(ctx, pod.Name, metav1.GetOptions{})
 		switch {
 		case err != nil:
@@ -169,14 +167,14 @@ func schedule(ctx context.Context, pods coreclient.PodInterface, limit time.Dura
 				created.Spec.NodeName, command.Quote(created.Spec.NodeName))
 		case created.Spec.NodeName != "":
 			return created.Spec.NodeName, nil
-		case time.Now().After(deadline):
+		case time.Now().After(until):
 			why := "no scheduler has seen it"
 			for _, c := range created.Status.Conditions {
 				why = c.Message
 			}
 			return "", fmt.Errorf("a test pod was not scheduled: %s", why)
 		}
-		if err := wait.Sleep(ctx, time.Second/4); err != nil {
+		if err := deadline.Sleep(ctx, time.Second/4); err != nil {
 			return "", err
 		}
 	}
@@ -204,7 +202,7 @@ const kubeletLimit = 30 * time.Second
 // know about.
 func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof) (err error) {
 	prefix := j.Node.prefix()
-	for deadline := time.Now().Add(kubeletLimit); ; {
+	for until := time.Now().Add(kubeletLimit); ; {
 		p.Silent, err = j.silent(ctx, client)
 		if err != nil {
 			return err
@@ -213,12 +211,12 @@ func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof
 			if _, waited := j.Strays[node]; waited && j.State.Bare { // its way to a new machine may not exist yet
 				return false
 			}
-			if slices.Contains(j.machines.Retired, node) && slices.Contains(j.machines.With(machines.Left), node) {
+			if slices.Contains(j.machines.Retired, node) && slices.Contains(j.machines.With(MachineLeft), node) {
 				return false
 			}
 			return j.absent[node] == "" && (j.State.Plan == nil || !slices.Contains(j.State.Plan.Lost, node))
 		})
-		if !awaited || time.Now().After(deadline) || wait.Sleep(ctx, time.Second) != nil {
+		if !awaited || time.Now().After(until) || deadline.Sleep(ctx, time.Second) != nil {
 			break
 		}
 	}
@@ -239,7 +237,7 @@ func (j *Journal) missing(ctx context.Context, client *clientv3.Client, p *Proof
 	defer func() { err = errors.Join(err, old.Close()) }()
 	return errors.Join(
 		eachUnknown(ctx, client, old, prefix.of(nodeKeys), func(name string, _ []byte) {
-			if !slices.Contains(j.machines.With(machines.Stale), name) {
+			if !slices.Contains(j.machines.With(MachineStale), name) {
 				p.Unknown = append(p.Unknown, name)
 			}
 		}),

@@ -13,10 +13,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -258,7 +257,7 @@ func (r *run) loop(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := wait.Sleep(ctx, time.Second/4); err != nil {
+		if err := deadline.Sleep(ctx, time.Second/4); err != nil {
 			return err
 		}
 	}

@@ -14,8 +14,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/staticpod"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -389,7 +389,7 @@ func TestGiveUpToTheNewestData(t *testing.T) {
 	stale.open()
 	stale.mu.Lock()
 	stale.pods[etcdPod].kill()
-	stale.pods[etcdPod], _ = launch(controllerPods[0]) // so that its kubelet doesn't start etcd again
+	stale.pods[etcdPod], _ = testLaunch(controllerPods[0]) // so that its kubelet doesn't start etcd again
 	stale.mu.Unlock()
 	stale.haste.APIServer = 3 * soon
 	write(t, p.nodes[0].open(), configMaps+"after")
@@ -733,7 +733,7 @@ func TestLacksKey(t *testing.T) {
 	for i, n := range p.nodes {
 		// The files of node1 and node2 have the older kind, which API servers still accept.
 		put(t, n.Kubernetes, map[string]string{"keys.yaml": strings.Replace(registrytest.EncryptionConfig, "EncryptionConfiguration", "EncryptionConfig", i)})
-		pod, err := staticpod.Read(n.manifest(apiServerPod))
+		pod, err := discover.ReadStaticPod(n.manifest(apiServerPod))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodestate"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -68,7 +68,7 @@ func (r *run) giveNameBack() error {
 // startedAnew reports whether the data of this server of k3s is that of a cluster which has replaced an earlier one. Its
 // revision then says nothing about the earlier one's.
 func (n *Node) startedAnew(ctx context.Context) bool {
-	founded := nodestate.K3sFounded(n.host().System())
+	founded := nodecheck.K3sFounded(n.host().System())
 	if founded.IsZero() {
 		return false
 	}

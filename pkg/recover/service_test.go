@@ -13,11 +13,11 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodetest"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node/nodetest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -107,7 +107,7 @@ func TestServices(t *testing.T) {
 			t.Parallel()
 			p, leader := servicePlane(t, kind, 2), leaderKeys+string(node.Scheduler)
 			client := p.nodes[0].open()
-			write(t, client, configMaps+"before", checks.BootstrapKey("secret"))
+			write(t, client, configMaps+"before", nodecheck.BootstrapKey("secret"))
 			if _, err := client.Put(t.Context(), leader, storedLease("node0")); err != nil {
 				t.Fatal(err)
 			}

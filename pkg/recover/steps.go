@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/recover/checks"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -217,11 +217,11 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 // fits returns a refusal if etcd would take no write with the prepared data. Giving up is never refused for that: etcd
 // was full before, too.
 func (r *run) fits(plan *Plan) error {
-	size, err := checks.Size(database(r.fresh()))
+	size, err := nodecheck.Size(database(r.fresh()))
 	if err != nil || plan.GivenUp {
 		return err
 	}
-	if found := checks.Quota(r.host(), size); len(found) > 0 {
+	if found := nodecheck.Quota(r.host(), size); len(found) > 0 {
 		return refusal{fmt.Errorf("%s; %s", found[0].Problem, found[0].Fix)}
 	}
 	return nil

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
 // drainTime is how long an API server may go on after it has closed its port, to finish the requests that it has.

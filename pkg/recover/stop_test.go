@@ -25,7 +25,7 @@ func withoutKubelet(t *testing.T, pod string) (*run, *process) {
 		put(t, r.Kubernetes, map[string]string{"manifests/" + pod + ".yaml": manifest(t, "ended"), "recover/journal.json": ""})
 	}
 	put(t, r.Kubernetes, map[string]string{"manifests/" + pod + ".yaml": manifest(t, idle...)})
-	running, err := launch(idle...)
+	running, err := testLaunch(idle...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,8 +11,8 @@ import (
 	"os"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/crypto/nacl/secretbox"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/safeyaml"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // ErrNoKeys means that a file is not an EncryptionConfiguration, or has no usable keys.
@@ -59,7 +59,7 @@ func ParseProviders(config []byte) (Keys, error) {
 		} `json:"resources"`
 	}
 	// API servers also accept the older name (k8s.io/apiserver's pkg/apis/apiserver/v1/register.go).
-	if err := safeyaml.Unmarshal(config, &parsed); err != nil || parsed.Kind != "EncryptionConfiguration" && parsed.Kind != "EncryptionConfig" {
+	if err := input.UnmarshalYAML(config, &parsed); err != nil || parsed.Kind != "EncryptionConfiguration" && parsed.Kind != "EncryptionConfig" {
 		return nil, fmt.Errorf("%w: it is not a valid EncryptionConfiguration: %s", ErrNoKeys, whyInvalid(err))
 	}
 	keys := Keys{}
@@ -89,8 +89,8 @@ func whyInvalid(err error) string {
 	switch line := yamlLine.FindStringSubmatch(fmt.Sprint(err)); {
 	case err == nil:
 		return "its kind is missing, or another"
-	case errors.Is(err, safeyaml.ErrAliases):
-		return safeyaml.ErrAliases.Error()
+	case errors.Is(err, input.ErrAliases):
+		return input.ErrAliases.Error()
 	case errors.As(err, new(base64.CorruptInputError)):
 		return "a secret is not in base64"
 	case line != nil:

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // activity records when a relay last transferred a byte, and whether callers are connected.
@@ -52,7 +52,7 @@ func (a *activity) remaining(idle, alone time.Duration) time.Duration {
 // before that, it returns ctx's error.
 func (a *activity) awaitIdle(ctx context.Context, idle, alone time.Duration) error {
 	for a.remaining(idle, alone) > 0 {
-		if err := wait.Sleep(ctx, min(idle, alone, 4*time.Second)/4); err != nil {
+		if err := deadline.Sleep(ctx, min(idle, alone, 4*time.Second)/4); err != nil {
 			return err
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // connectEvery is the time between the starts of two connections of a series.
@@ -31,7 +31,7 @@ func Connects(ctx context.Context, address string, count int) ([]time.Duration, 
 			all[i] = handshakeTime(conn, took)
 			_ = conn.Close() // nothing was sent
 		})
-		if wait.Sleep(ctx, connectEvery) != nil {
+		if deadline.Sleep(ctx, connectEvery) != nil {
 			break
 		}
 	}

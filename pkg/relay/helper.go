@@ -11,7 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 const (
@@ -99,7 +99,7 @@ func idlePod(name, kind string, place Place, image string, pull bool, life time.
 }
 
 func (h *helper) read(ctx context.Context, i *instance, name string) ([]byte, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w for %s", wait.ErrSilent, startLimit))
+	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w for %s", deadline.ErrSilent, startLimit))
 	defer cancel()
 	var content limited
 	err := h.options.Exec(ctx, i.namespace, i.name, helperName, []string{"cat", path.Join(mountDir, name)}, &content)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 func TestReadingFromASilentHelperEnds(t *testing.T) {
@@ -16,7 +16,7 @@ func TestReadingFromASilentHelperEnds(t *testing.T) {
 			<-ctx.Done()
 			return context.Cause(ctx)
 		}}}
-		if _, err := h.read(t.Context(), &instance{}, "ca"); !errors.Is(err, wait.ErrSilent) {
+		if _, err := h.read(t.Context(), &instance{}, "ca"); !errors.Is(err, deadline.ErrSilent) {
 			t.Error(err)
 		}
 	})

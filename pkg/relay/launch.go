@@ -11,8 +11,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
 // LogLine returns the only line that a relay logs. It contains the pin of its key.
@@ -28,7 +28,7 @@ func (r *Relay) launch(ctx context.Context) (_ *instance, err error) {
 	defer func() { err = r.undo(ctx, i, err) }()
 	pod := newPod(i.name, place, r.options.Image, r.key.Pin(), r.options.Lifetime)
 	if r.options.Program != "" {
-		nodeprogram.RunIn(&pod.Spec, r.options.Program)
+		node.RunIn(&pod.Spec, r.options.Program)
 	}
 	if err := r.create(ctx, i, pod); err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (r *Relay) readPin(ctx context.Context, i *instance) (_ Pin, port int, _ er
 			}
 			return parseLogLine(line)
 		}
-		if wait.Sleep(ctx, pollEvery) != nil {
+		if deadline.Sleep(ctx, pollEvery) != nil {
 			return Pin{}, 0, fmt.Errorf("%w: it runs, but does not print its key", context.Cause(ctx))
 		}
 	}

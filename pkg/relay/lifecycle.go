@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/parallel"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 )
 
 // Options are the options of Start.
@@ -156,17 +156,17 @@ func (r *Relay) renewPeriodically(ctx context.Context) {
 	lead := min(r.options.Lifetime/4, 5*time.Minute)
 	for {
 		i, err := r.currentPod()
-		if err != nil || wait.Sleep(ctx, time.Until(i.expires.Add(-lead))) != nil {
+		if err != nil || deadline.Sleep(ctx, time.Until(i.expires.Add(-lead))) != nil {
 			return
 		}
 		if _, err := r.renew(ctx, i); err != nil {
 			r.log.Warn("no successor yet", "node", i.node, "error", err)
-			if wait.Sleep(ctx, lead/4) != nil {
+			if deadline.Sleep(ctx, lead/4) != nil {
 				return
 			}
 			continue
 		}
-		if wait.Sleep(ctx, time.Until(i.expires)) != nil {
+		if deadline.Sleep(ctx, time.Until(i.expires)) != nil {
 			return
 		}
 		r.removeOld(ctx)

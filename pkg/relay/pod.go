@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
 // Place says where a relay runs, which files it uses, and which addresses it may connect to.
@@ -138,7 +138,7 @@ func filesPod(name, kind string, place Place, deadline time.Duration) *corev1.Po
 		})
 	}
 	if place.Key != "" {
-		nodeprogram.AllowNodeFiles(&pod.Spec)
+		node.AllowNodeFiles(&pod.Spec)
 	}
 	return pod
 }

@@ -17,9 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/node/nodeprogram"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
 const (
@@ -130,7 +129,7 @@ func (k podClient) awaitRunning(ctx context.Context, i *instance) error {
 			}
 			reason = state.reason
 		}
-		if wait.Sleep(ctx, pollEvery) != nil {
+		if deadline.Sleep(ctx, pollEvery) != nil {
 			return fmt.Errorf("%w: %s", context.Cause(ctx), k.lastWarning(ctx, i, reason))
 		}
 	}
@@ -154,7 +153,7 @@ func (s podState) err() error {
 		return nil
 	}
 	if s.notPulled {
-		return nodeprogram.NotPulledError(s.reason)
+		return node.NotPulledError(s.reason)
 	}
 	if s.outOfCPU {
 		return outOfCPUError(s.reason)
@@ -214,7 +213,7 @@ func (k podClient) remove(ctx context.Context, i *instance) error {
 	err := deletePod(ctx, k.client, i.namespace, i.name, i.uid)
 	for err == nil {
 		_, err = k.get(ctx, i)
-		if err == nil && wait.Sleep(ctx, pollEvery) != nil {
+		if err == nil && deadline.Sleep(ctx, pollEvery) != nil {
 			err = ctx.Err()
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"k8s.io/cli-runtime/pkg/printers"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // Formats lists the values of -o, for the help text and for errors.

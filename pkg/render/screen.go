@@ -9,7 +9,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/secret"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // Screen collects the output of a command, and writes it when Flush is called. It removes control
@@ -170,7 +170,7 @@ func Clean(text string) string {
 // Message is like Clean, and also indents all lines after the first. So a message from a server can't
 // imitate a line of ours that begins with "hint:". It hides private keys.
 func Message(text string) string {
-	lines := strings.Split(Clean(secret.Hide(text)), "\n")
+	lines := strings.Split(Clean(input.HideKeys(text)), "\n")
 	for i, line := range lines {
 		if i > 0 && !strings.HasPrefix(line, " ") {
 			lines[i] = "  " + line

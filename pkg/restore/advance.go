@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -65,7 +65,7 @@ func (a *Advanced) verify(ctx context.Context, database io.ReaderAt, size int64,
 
 // Ahead returns the same changes, which another goroutine reads a little in advance. stop waits for it to end.
 func (c Changes) Ahead() (_ Changes, stop func()) {
-	return pipeline.Ahead(c, func(r segment.Record) int { return int(sizeOf(r)) })
+	return parallel.Ahead(c, func(r segment.Record) int { return int(sizeOf(r)) })
 }
 
 func orNone(changes Changes) Changes {

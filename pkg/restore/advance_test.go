@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 // copyOf opens a snapshot through a temporary copy.
@@ -20,7 +20,7 @@ func copyOf(t *testing.T, path string, create func(dir string) (*os.File, error)
 	if err != nil {
 		t.Skipf("this system has no such temporary files: %v", err)
 	}
-	t.Cleanup(func() { _ = tmpfile.Close(to) })
+	t.Cleanup(func() { _ = durable.CloseTemp(to) })
 	file, err := snapshot.OpenCopy(t.Context(), path, to)
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func unlinkable(dir string) (*os.File, error) {
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		return nil, err
 	}
-	return tmpfile.Unlink(path)
+	return durable.UnlinkTemp(path)
 }
 
 func TestAdvance(t *testing.T) {
@@ -48,7 +48,7 @@ func TestAdvance(t *testing.T) {
 	records := c.records
 	c.records = append(records, hash)
 	for _, at := range []int64{middle / 2, middle, middle + 1, live.HashRevision} {
-		got, err := Advance(t.Context(), copyOf(t, path, tmpfile.Create), at, c.changes(t), 1)
+		got, err := Advance(t.Context(), copyOf(t, path, durable.CreateTemp), at, c.changes(t), 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -58,7 +58,7 @@ func TestAdvance(t *testing.T) {
 	}
 	hash.Hash++
 	c.records = append(records, hash)
-	if _, err := Advance(t.Context(), copyOf(t, path, tmpfile.Create), live.HashRevision, c.changes(t), 1); !errors.Is(err, ErrHash) {
+	if _, err := Advance(t.Context(), copyOf(t, path, durable.CreateTemp), live.HashRevision, c.changes(t), 1); !errors.Is(err, ErrHash) {
 		t.Errorf("with a wrong hash: %v", err)
 	}
 }
@@ -74,7 +74,7 @@ func TestConsume(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, open := range map[string]func(*testing.T) *snapshot.File{
-		"moved":  func(t *testing.T) *snapshot.File { t.Helper(); return copyOf(t, path, tmpfile.CreateLinkable) },
+		"moved":  func(t *testing.T) *snapshot.File { t.Helper(); return copyOf(t, path, durable.CreateLinkable) },
 		"copied": func(t *testing.T) *snapshot.File { t.Helper(); return copyOf(t, path, unlinkable) },
 		"the user's": func(t *testing.T) *snapshot.File {
 			t.Helper()

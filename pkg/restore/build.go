@@ -16,9 +16,8 @@ import (
 	"go.etcd.io/etcd/server/v3/verify"
 	"go.uber.org/zap"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/partial"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
@@ -34,7 +33,7 @@ var identityBuckets = []backend.Bucket{schema.Meta, schema.Members, schema.Membe
 func (b *builder) createLogs(context.Context) error {
 	b.onStep("make the members' logs")
 	for _, w := range b.works {
-		seed := partial.Name(w.result())
+		seed := durable.PartialName(w.result())
 		err := writeSeed(seed)
 		if err == nil {
 			err = etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{

@@ -8,8 +8,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 )
 
 // newDatabase is NewFile for a large file that will be synced.
@@ -51,7 +51,7 @@ func sameFile(ctx context.Context, original, path string) error {
 	}
 	defer file.Close() //nolint:errcheck // only read
 	c := &comparer{with: file}
-	if err := pipeline.Copy(ctx, from, c); err != nil {
+	if err := parallel.Copy(ctx, from, c); err != nil {
 		return err
 	}
 	if n, _ := file.Read(make([]byte, 1)); n > 0 {

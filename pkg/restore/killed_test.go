@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/partial"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
@@ -30,7 +30,7 @@ func TestRunRemovesWhatAKilledRunLeft(t *testing.T) {
 			t.Fatal(err)
 		}
 		left := killed.works[0]
-		if err := os.WriteFile(filepath.Join(left.dir, "db"), []byte("secret"), 0o600); err != nil || !partial.IsName(filepath.Base(left.dir)) {
+		if err := os.WriteFile(filepath.Join(left.dir, "db"), []byte("secret"), 0o600); err != nil || !durable.IsPartialName(filepath.Base(left.dir)) {
 			t.Fatal(left.dir, err)
 		}
 		Sweep(dir)

@@ -13,7 +13,7 @@ import (
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/partial"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 )
 
 // setMembers sets the members of the new cluster from the options, or else from the snapshot.
@@ -152,7 +152,7 @@ func checkVacant(dir string) error {
 // isContent is false for what a new volume has, and for our own temporary files: NFS and Windows show those by name.
 func isContent(e fs.DirEntry) bool {
 	name := e.Name()
-	if partial.IsName(name) { // Run removes it
+	if durable.IsPartialName(name) { // Run removes it
 		return false
 	}
 	return name != "lost+found" && name != ".snapshot" && !strings.HasPrefix(name, ".nfs") && !strings.HasPrefix(name, ".kubectl-etcd-")

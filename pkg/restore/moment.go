@@ -13,7 +13,6 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/pages"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -123,7 +122,7 @@ func replayIn(ctx context.Context, file *os.File, revision int64, changes Change
 
 // replay changes the base's database in file to the state at a revision. Changes come in the order of the database's own
 // keys, so their pages are appended, and no record of the base moves.
-func replay(ctx context.Context, file pages.File, size, revision int64, changes Changes) (*Moment, error) {
+func replay(ctx context.Context, file snapshot.PageFile, size, revision int64, changes Changes) (*Moment, error) {
 	base, err := snapshot.OpenDatabase(ctx, file, size)
 	if err != nil {
 		return nil, err
@@ -149,11 +148,11 @@ type replayer struct {
 	last    int64 // the last revision in the database
 	compact int64 // the source's last compaction; 0 if there was none after the base
 	leases  *leases
-	records *pages.Tree
+	records *snapshot.PageTree
 	key     []byte // a buffer
 }
 
-func (w *replayer) run(ctx context.Context, file pages.File, changes Changes) error {
+func (w *replayer) run(ctx context.Context, file snapshot.PageFile, changes Changes) error {
 	stored, err := w.base.Entries(ctx, schema.Lease.String())
 	if err != nil {
 		return err
@@ -180,7 +179,7 @@ func (w *replayer) run(ctx context.Context, file pages.File, changes Changes) er
 }
 
 // commit writes the leases and the source's compaction, and completes the database.
-func (w *replayer) commit(ctx context.Context, out *pages.Writer) error {
+func (w *replayer) commit(ctx context.Context, out *snapshot.PageWriter) error {
 	meta, err := w.base.Entries(ctx, schema.Meta.String())
 	if err != nil {
 		return err

@@ -6,14 +6,13 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // Replay takes the overlay of a base to a revision, as [SnapshotAt] does with a copy. It may read changes beyond the
 // revision. changes is nil if there are none.
-func Replay(ctx context.Context, over *overlay.File, revision int64, changes Changes) (*Moment, error) {
+func Replay(ctx context.Context, over *snapshot.Overlay, revision int64, changes Changes) (*Moment, error) {
 	next, stop := orNone(changes).Ahead()
 	defer stop()
 	return replay(ctx, over, over.Size(), revision, LeaveRoom(next, over.Dir()))
@@ -31,7 +30,7 @@ func (p *ArchivePlan) Fetch(ctx context.Context, a *store.Archive, file *os.File
 		}
 		return Advance(ctx, base, 0, nil, voters)
 	}
-	result, over := &Advanced{}, overlay.New(file, b.Info.Size, dir)
+	result, over := &Advanced{}, snapshot.NewOverlay(file, b.Info.Size, dir)
 	err := fetchBase(ctx, a, p.Timeline.ID, b, file, func(ctx context.Context) (err error) {
 		onChanges()
 		reading := ReadChain(ctx, a, p.Timeline.ID, p.Chain)

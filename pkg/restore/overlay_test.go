@@ -18,10 +18,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 // randomWork makes n random writes to a few keys, with values from nothing to several pages.
@@ -46,7 +45,7 @@ func overlaid(t *testing.T, path string, revision int64, changes Changes, create
 	if err != nil {
 		t.Fatal(err)
 	}
-	over := overlay.New(r, size, t.TempDir())
+	over := snapshot.NewOverlay(r, size, t.TempDir())
 	t.Cleanup(func() { _ = over.Close() })
 	if _, err := Replay(t.Context(), over, revision, changes); err != nil {
 		t.Fatal(err)
@@ -96,13 +95,13 @@ func TestRandomOverlaysAreTheSource(t *testing.T) {
 				revisions = append(revisions, floor+1+random.Int64N(head-floor))
 			}
 			for _, at := range revisions {
-				file := overlaid(t, path, at, c.changes(t), tmpfile.Create)
+				file := overlaid(t, path, at, c.changes(t), durable.CreateTemp)
 				keys := s.Get(t, "/", clientv3.WithPrefix(), clientv3.WithRev(at), clientv3.WithCountOnly()).Count
 				if got, hash := file.Contents, s.HashKV(t, at).Hash; got.Revision != at || got.HashKV != hash || got.Keys != keys {
 					t.Errorf("revision %d: got %+v, and the source had %d keys with the hash %d", at, got, keys, hash)
 				}
 				written := filepath.Join(t.TempDir(), "moment.db")
-				if _, err := writeMoment(t.Context(), copyOf(t, path, tmpfile.Create), at, c.changes(t), written); err != nil {
+				if _, err := writeMoment(t.Context(), copyOf(t, path, durable.CreateTemp), at, c.changes(t), written); err != nil {
 					t.Fatal(err)
 				}
 				boltCheck(t, written)
@@ -128,7 +127,7 @@ func TestEtcdRunsOnARestoredOverlay(t *testing.T) {
 	for name, way := range map[string]struct {
 		create func(string) (*os.File, error)
 		bump   int64
-	}{"trimmed": {tmpfile.Create, 1000}, "moved": {tmpfile.CreateLinkable, 0}, "copied": {unlinkable, 0}} {
+	}{"trimmed": {durable.CreateTemp, 1000}, "moved": {durable.CreateLinkable, 0}, "copied": {unlinkable, 0}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			options := Options{OutDir: t.TempDir(), Bump: way.bump, Consume: true, Members: []Target{{Name: "m0", PeerURLs: []string{freeURL(t)}}}}
@@ -165,7 +164,7 @@ func TestOverlayNoticesAChangedBase(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, bump := range []int64{0, 1000} {
-		file := overlaid(t, path, s.Revision(t)-1, nil, tmpfile.Create)
+		file := overlaid(t, path, s.Revision(t)-1, nil, durable.CreateTemp)
 		if _, err := file.Overlay().Base().WriteAt(bytes.ReplaceAll(data, []byte("the value"), []byte("THE value")), 0); err != nil {
 			t.Fatal(err)
 		}

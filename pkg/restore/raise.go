@@ -8,8 +8,8 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 // Raise raises the revision in a snapshot itself, for tools that restore it as it is. The file must be open for
@@ -44,7 +44,7 @@ func (p *Plan) raise(ctx context.Context, f *snapshot.File) error {
 }
 
 func bumpFile(file *os.File, revision int64) error {
-	again := func(string, int, os.FileMode) (*os.File, error) { return tmpfile.Dup(file) } // it may have no name
+	again := func(string, int, os.FileMode) (*os.File, error) { return durable.DupTemp(file) } // it may have no name
 	db, err := bolt.Open(file.Name(), 0o600, &bolt.Options{NoSync: true, NoGrowSync: true, NoFreelistSync: true, OpenFile: again})
 	if err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/partial"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 )
 
@@ -108,8 +107,8 @@ func (b *builder) prepare(context.Context) error {
 
 // Sweep removes what a killed Run has left next to a target, or in it.
 func Sweep(target string) {
-	partial.Sweep(filepath.Clean(target))
-	partial.Sweep(filepath.Join(target, "member"))
+	durable.SweepPartial(filepath.Clean(target))
+	durable.SweepPartial(filepath.Join(target, "member"))
 }
 
 func (b *builder) makeWork(target Target) error {
@@ -123,7 +122,7 @@ func (b *builder) makeWork(target Target) error {
 	if err != nil {
 		return err
 	}
-	w.dir, w.unlock, err = partial.Mkdir(w.result())
+	w.dir, w.unlock, err = durable.MkdirPartial(w.result())
 	if err != nil {
 		return err
 	}
@@ -138,8 +137,8 @@ func (b *builder) copyDatabase(ctx context.Context) error {
 	first := b.works[0].database()
 	if b.plan.ScratchDir != "" {
 		name := filepath.Join(b.plan.ScratchDir, NewToken()) // the folder may be shared with other restores
-		partial.Sweep(name)
-		b.scratch = partial.Name(name)
+		durable.SweepPartial(name)
+		b.scratch = durable.PartialName(name)
 		first = b.scratch
 	}
 	identity, err := readIdentity(b.works[0].database())

@@ -10,8 +10,6 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
 )
 
 // StepOptions describes the nodes. Empty fields mean kubeadm's defaults.
@@ -72,7 +70,7 @@ func (o StepOptions) withDefaults() StepOptions {
 // change: if the data directory has a log, etcd reads members, IDs and cluster ID from it
 // (server/embed/etcd.go, StartEtcd asks isMemberInitialized; etcdserver/bootstrap.go,
 // bootstrapClusterWithWAL).
-func NextSteps(plan *Plan, options StepOptions, joined ...string) []runbook.Step {
+func NextSteps(plan *Plan, options StepOptions, joined ...string) []command.Step {
 	if !plan.Complete() {
 		return nil
 	}
@@ -87,7 +85,7 @@ func NextSteps(plan *Plan, options StepOptions, joined ...string) []runbook.Step
 		old:   o.DataDir + "/member.old-" + plan.Token,
 		held:  path.Dir(o.ManifestDir) + "/manifests.held",
 	}
-	steps := []runbook.Step{w.copy(), w.stop(), w.stopped(), w.swap()}
+	steps := []command.Step{w.copy(), w.stop(), w.stopped(), w.swap()}
 	if o.LogDir != "" {
 		steps = append(steps, w.swapLog())
 	}
@@ -109,7 +107,7 @@ type stepBuilder struct {
 	fresh, old, held string // directories on a node
 }
 
-func (w stepBuilder) everywhere(s runbook.Step) runbook.Step {
+func (w stepBuilder) everywhere(s command.Step) command.Step {
 	s.Where, s.On = "every control-plane node", w.nodes
 	if len(w.nodes) == 1 {
 		s.Where = "node " + w.nodes[0]
@@ -118,7 +116,7 @@ func (w stepBuilder) everywhere(s runbook.Step) runbook.Step {
 }
 
 // alsoJoined is everywhere for the steps that stop the old cluster. It may have more members than the backup.
-func (w stepBuilder) alsoJoined(s runbook.Step) runbook.Step {
+func (w stepBuilder) alsoJoined(s command.Step) command.Step {
 	s.Where, s.On = "every control-plane node", slices.Concat(w.nodes, w.joined)
 	return s
 }
@@ -132,8 +130,8 @@ func (w stepBuilder) joinedNote() string {
 	return " That includes " + which + ". Such a node gets no data: leave it stopped, and afterwards reset it and join it again."
 }
 
-func (w stepBuilder) copy() runbook.Step {
-	s := runbook.Step{
+func (w stepBuilder) copy() command.Step {
+	s := command.Step{
 		ID: "copy", Title: "Copy each member's data to its node", Where: "here",
 		Why:   "It is placed next to the current data, so that switching is only a rename.",
 		Check: "The commands succeed.",
@@ -150,8 +148,8 @@ func (w stepBuilder) copy() runbook.Step {
 	return s
 }
 
-func (w stepBuilder) stop() runbook.Step {
-	return w.alsoJoined(runbook.Step{
+func (w stepBuilder) stop() command.Step {
+	return w.alsoJoined(command.Step{
 		ID: "stop", Title: "Stop every API server and every member of this etcd",
 		Commands: []string{
 			"mkdir -p " + command.Quote(w.held),
@@ -178,7 +176,7 @@ func (w stepBuilder) moveBack(name string) string {
 
 // stopped finds this etcd by its command line, if that is known. The pattern doesn't match pgrep
 // itself or the shell around it.
-func (w stepBuilder) stopped() runbook.Step {
+func (w stepBuilder) stopped() command.Step {
 	etcd := "pgrep -x etcd"
 	if w.DataDirFlag != "" {
 		etcd = "pgrep -f " + command.Quote(`^([^ ]*/)?etcd( .*)? --?data-dir[= ]`+regexp.QuoteMeta(w.DataDirFlag)+`( |$)`)
@@ -187,7 +185,7 @@ func (w stepBuilder) stopped() runbook.Step {
 	if w.DataDirFlag == "" {
 		check += " On a node that also runs another etcd, such as one for Events, it never succeeds: create the steps with --live instead."
 	}
-	return w.alsoJoined(runbook.Step{
+	return w.alsoJoined(command.Step{
 		ID: "stopped", Title: "Check that they have stopped",
 		Commands: []string{
 			"timeout 180 sh -c " + command.Quote("while pgrep -x kube-apiserver || "+etcd+"; do sleep 1; done"),
@@ -200,12 +198,12 @@ func (w stepBuilder) stopped() runbook.Step {
 // swap returns commands that are safe to repeat, and to paste even if one of them fails: nothing is
 // moved unless the new data is there. Between the two moves there is no member directory; then the
 // old data's new name shows that the swap has begun.
-func (w stepBuilder) swap() runbook.Step {
+func (w stepBuilder) swap() command.Step {
 	fresh, old, member := command.Quote(w.fresh), command.Quote(w.old), command.Quote(w.DataDir+"/member")
 	// an interrupted and repeated copy ends up inside the partial one
 	arrived := fmt.Sprintf("test -f %s && test ! -e %s", command.Quote(w.fresh+"/snap/db"), command.Quote(w.fresh+"/member"))
 	like := fmt.Sprintf(`for like in %s %s %s; do if test -e "$like"; then break; fi; done`, member, old, command.Quote(w.DataDir))
-	return w.everywhere(runbook.Step{
+	return w.everywhere(command.Step{
 		ID: "swap", Title: "Replace the old data with the new",
 		Commands: []string{
 			fmt.Sprintf(`{ %[1]s; } || { test ! -e %[3]s && test -e %[2]s; } || { echo "copy this node's data to it first; if a copy was interrupted, remove it before you retry: rm -rf "%[3]s >&2; false; }`, arrived, old, fresh),
@@ -222,11 +220,11 @@ func (w stepBuilder) swap() runbook.Step {
 
 // swapLog copies the new log from the data directory to LogDir, which may be another disk. The old log is kept with the
 // old data. Like swap, it is safe to repeat, and does nothing before swap is done.
-func (w stepBuilder) swapLog() runbook.Step {
+func (w stepBuilder) swapLog() command.Step {
 	log, inData := command.Quote(w.LogDir), command.Quote(w.DataDir+"/member/wal")
 	kept, copied := command.Quote(w.old+"/old-wal"), command.Quote(w.old+"/new-wal")
 	swapped := fmt.Sprintf("test ! -e %s && test -e %s", command.Quote(w.fresh), command.Quote(w.old))
-	return w.everywhere(runbook.Step{
+	return w.everywhere(command.Step{
 		ID: "swap-log", Title: "Replace the write-ahead log in --wal-dir",
 		Commands: []string{
 			fmt.Sprintf("test -e %[1]s || { %[2]s && mkdir -p %[3]s && rm -rf %[1]s.part && cp -a %[3]s/. %[1]s.part && sync && mv -T %[1]s.part %[1]s; }", kept, swapped, log),
@@ -238,9 +236,9 @@ func (w stepBuilder) swapLog() runbook.Step {
 	})
 }
 
-func (w stepBuilder) raiseQuota() runbook.Step {
+func (w stepBuilder) raiseQuota() command.Step {
 	manifest, flag := command.Quote(w.held+"/"+w.Manifest+".yaml"), fmt.Sprint("--quota-backend-bytes=", w.Quota)
-	return w.everywhere(runbook.Step{
+	return w.everywhere(command.Step{
 		ID: "quota", Title: "Raise the quota in etcd's manifest",
 		Commands: []string{
 			fmt.Sprintf(`sed -i -e '/^ *- --quota-backend-bytes=/d' -e %s %s`, command.Quote(`s/^\( *- \)etcd$/&\n\1`+flag+"/"), manifest),
@@ -251,34 +249,34 @@ func (w stepBuilder) raiseQuota() runbook.Step {
 	})
 }
 
-func (w stepBuilder) startEtcd() runbook.Step {
-	return w.everywhere(runbook.Step{
+func (w stepBuilder) startEtcd() command.Step {
+	return w.everywhere(command.Step{
 		ID: "start-etcd", Title: "Start every member of this etcd",
 		Commands: []string{w.moveBack(w.Manifest)},
 		Why:      "The members in the manifests need no change: etcd reads its members from the data, and ignores its --initial flags.",
 	})
 }
 
-func (w stepBuilder) serving() runbook.Step {
+func (w stepBuilder) serving() command.Step {
 	host, port, _ := net.SplitHostPort(w.HealthAddr) // then the step fails
 	ask := fmt.Sprintf(`(exec 3<>/dev/tcp/%s && printf "GET /health HTTP/1.0\r\n\r\n" >&3 && timeout 5 grep -q "\"health\":\"true\"" <&3) 2>/dev/null`, host+"/"+port)
-	return w.everywhere(runbook.Step{
+	return w.everywhere(command.Step{
 		ID: "serving", Title: "Wait until etcd serves",
 		Commands: []string{"timeout 300 bash -c " + command.Quote("until "+ask+"; do sleep 1; done")},
 		Check:    "It succeeds: etcd has a leader and answers.",
 	})
 }
 
-func (w stepBuilder) firstAPI() runbook.Step {
-	return runbook.Step{
+func (w stepBuilder) firstAPI() command.Step {
+	return command.Step{
 		ID: "first-apiserver", Title: "Start one API server", Where: "node " + w.nodes[0], On: w.nodes[:1],
 		Commands: []string{w.moveBack("kube-apiserver")},
 		Why:      "One is enough to check the restored state, while nothing else changes it.",
 	}
 }
 
-func (w stepBuilder) look() runbook.Step {
-	return runbook.Step{
+func (w stepBuilder) look() command.Step {
+	return command.Step{
 		ID: "look", Title: "Check the restored state", Where: "here",
 		Commands: []string{
 			"timeout 300 sh -c " + command.Quote("until "+w.Kubectl+" get --raw=/readyz >/dev/null 2>&1; do sleep 2; done"),
@@ -289,16 +287,16 @@ func (w stepBuilder) look() runbook.Step {
 	}
 }
 
-func (w stepBuilder) otherAPIs() runbook.Step {
-	return runbook.Step{
+func (w stepBuilder) otherAPIs() command.Step {
+	return command.Step{
 		ID: "other-apiservers", Title: "Start the other API servers",
 		Where: "node " + strings.Join(w.nodes[1:], ", node "), On: w.nodes[1:],
 		Commands: []string{w.moveBack("kube-apiserver")},
 	}
 }
 
-func (w stepBuilder) kubelets() runbook.Step {
-	s := w.everywhere(runbook.Step{
+func (w stepBuilder) kubelets() command.Step {
+	s := w.everywhere(command.Step{
 		ID: "kubelets", Title: "Restart every kubelet",
 		Commands: []string{w.RestartKubelet},
 		Why:      "They still remember the cluster as it was before the restore.",
@@ -309,10 +307,10 @@ func (w stepBuilder) kubelets() runbook.Step {
 
 // healthy counts the members instead of using the exit code of status, which accepts a quorum, and
 // also fails because of warnings that a restore doesn't fix (two members, a quota).
-func (w stepBuilder) healthy() runbook.Step {
+func (w stepBuilder) healthy() command.Step {
 	n := len(w.plan.Members)
 	whole := fmt.Sprintf(`test "$(%s -o jsonpath="{.items[*].verdict.healthy} of {.items[*].verdict.voters}" 2>/dev/null)" = "%d of %d"`, w.Status, n, n)
-	return runbook.Step{
+	return command.Step{
 		ID: "healthy", Title: "Check that all members are healthy", Where: "here",
 		Commands: []string{
 			"timeout 300 sh -c " + command.Quote("until "+whole+"; do sleep 2; done"),
@@ -324,8 +322,8 @@ func (w stepBuilder) healthy() runbook.Step {
 
 // discard keeps the folder for manifests if it has other files, such as the previous manifest of a
 // replaced member.
-func (w stepBuilder) discard() runbook.Step {
-	return w.everywhere(runbook.Step{
+func (w stepBuilder) discard() command.Step {
+	return w.everywhere(command.Step{
 		ID: "discard", Title: "Later, once you are sure: delete the old data", Later: true,
 		Commands: []string{"rm -rf " + command.Quote(w.old), fmt.Sprintf("test ! -e %[1]s || rmdir --ignore-fail-on-non-empty %[1]s", command.Quote(w.held))},
 	})

@@ -14,8 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -67,7 +67,7 @@ func TestNextStepsInOrder(t *testing.T) {
 }
 
 // steps0Dir returns the data directory in the first copy command.
-func steps0Dir(steps []runbook.Step) string {
+func steps0Dir(steps []command.Step) string {
 	return filepath.Dir(strings.Fields(steps[0].Commands[0])[2])
 }
 
@@ -325,7 +325,7 @@ func TestNextStepsWithIPv6(t *testing.T) {
 	p := kubeadmPlan(t)
 	p.Members[0].PeerURLs = []string{"https://[fd00::1]:2380"}
 	steps := NextSteps(p, StepOptions{})
-	at := slices.IndexFunc(steps, func(s runbook.Step) bool { return s.ID == "serving" })
+	at := slices.IndexFunc(steps, func(s command.Step) bool { return s.ID == "serving" })
 	if ask := steps[at].Commands[0]; !strings.Contains(ask, "/dev/tcp/::1/2381 ") {
 		t.Error(ask)
 	}

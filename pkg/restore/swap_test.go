@@ -10,12 +10,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/runbook"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // stepOf returns a step of a plan with three members and the token t.
-func stepOf(t *testing.T, id string, options StepOptions) runbook.Step {
+func stepOf(t *testing.T, id string, options StepOptions) command.Step {
 	t.Helper()
 	p, err := NewPlan(threeMembers(), Options{OutDir: t.TempDir(), Token: "t"})
 	if err != nil {
@@ -27,7 +27,7 @@ func stepOf(t *testing.T, id string, options StepOptions) runbook.Step {
 		}
 	}
 	t.Fatalf("there is no step %s", id)
-	return runbook.Step{}
+	return command.Step{}
 }
 
 // TestSwapFromEveryState pastes the swap into a shell, which continues after a failed command:

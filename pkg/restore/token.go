@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"regexp"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // pin is what a token says about the first of the members that are built by separate plans. etcd lets all with the same token

@@ -10,7 +10,6 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/pages"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -59,7 +58,7 @@ func (t *tally) add(key, value []byte) {
 // trim writes the entries that a restore keeps into a new database. It returns the records that it has taken from the snapshot.
 func trim(ctx context.Context, path string, plan *Plan) (taken tally, err error) {
 	err = newDatabase(path, func(file *os.File) error {
-		out := pages.Create(file, trimmedPageSize, trimmedFill)
+		out := snapshot.CreatePages(file, trimmedPageSize, trimmedFill)
 		defer out.Abort()
 		err := plan.Snapshot.EachKept(ctx, plan.Bump == 0, func(name string) func(key, value []byte) error {
 			bucket := out.Bucket(name)

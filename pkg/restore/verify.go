@@ -11,11 +11,10 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 // Fault is an error in an archive.
@@ -61,7 +60,7 @@ type VerifyOptions struct {
 	ScratchDir string
 	OnStep     func(string) // may be nil
 	// OnSegment gets the keys of each segment that was read, in order. It may be nil.
-	OnSegment func(store.Segment, keyindex.Part) error
+	OnSegment func(store.Segment, segment.IndexPart) error
 }
 
 // Verify reads all objects of a timeline. What is damaged is listed in Faults; the error is that of
@@ -216,7 +215,7 @@ func (v *verifier) segment(ctx context.Context, s store.Segment, next []store.Se
 	}
 	defer r.Close() //nolint:errcheck // only read
 	v.overlap.forget(s.First)
-	forked, keys := false, keyindex.Part{Writer: s.Writer}
+	forked, keys := false, segment.IndexPart{Writer: s.Writer}
 	for {
 		record, err := r.Next()
 		if errors.Is(err, io.EOF) && v.options.OnSegment != nil {
@@ -310,11 +309,11 @@ func (v *verifier) run(ctx context.Context, span store.Span) error {
 		return err
 	}
 	v.options.OnStep(fmt.Sprintf("restore revision %d from the base of %d", span.Last, chain.Base.Info.Last))
-	file, err := tmpfile.Create(v.options.ScratchDir)
+	file, err := durable.CreateTemp(v.options.ScratchDir)
 	if err != nil {
 		return err
 	}
-	defer tmpfile.Close(file) //nolint:errcheck // a scratch file
+	defer durable.CloseTemp(file) //nolint:errcheck // a scratch file
 	plan := &ArchivePlan{Timeline: v.contents.Timeline, Revision: span.Last, Chain: chain}
 	result, err := plan.Fetch(ctx, v.archive, file, func() {})
 	if err != nil {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Check checks every page and record of a database that has no sha256. If it passes, bbolt may open it. The warnings

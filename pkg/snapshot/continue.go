@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/pages"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -15,11 +13,11 @@ import (
 // in the pages in which they are. More can be put into the bucket "key". d goes on reading the old state.
 //
 // each gets all of d's records in order, also those after last. A record is valid until it returns.
-func (d *Database) Continue(ctx context.Context, file pages.File, last int64, each func(Record)) (*pages.Writer, error) {
+func (d *Database) Continue(ctx context.Context, file PageFile, last int64, each func(Record)) (*PageWriter, error) {
 	if err := file.Truncate(d.file.meta.size()); err != nil {
 		return nil, err
 	}
-	w := pages.Continue(file, int(d.file.pageSize), d.file.meta.high)
+	w := ContinuePages(file, int(d.file.pageSize), d.file.meta.high)
 	for name, b := range d.buckets {
 		w.Keep(name, b.root, b.inline)
 	}
@@ -31,7 +29,7 @@ func (d *Database) Continue(ctx context.Context, file pages.File, last int64, ea
 }
 
 // linkRecords links the leaves up to a revision. It copies the records of the last one, which may have later ones too.
-func (d *Database) linkRecords(ctx context.Context, to *pages.Tree, last int64, each func(Record)) error {
+func (d *Database) linkRecords(ctx context.Context, to *PageTree, last int64, each func(Record)) error {
 	var leaf uint64
 	var first []byte // key of the leaf; nil before there is one
 	d.file.claimed = newBitmap(d.file.meta.high)
@@ -65,7 +63,7 @@ func (d *Database) Entries(ctx context.Context, bucket string) (map[string][]byt
 
 // OpenOverlay verifies a database that exists only as an overlay, which must stay open while the File is used. The File
 // has no SHA256, and its Reader ends without one. Copy adds it, and Size counts it.
-func OpenOverlay(ctx context.Context, over *overlay.File) (*File, error) {
+func OpenOverlay(ctx context.Context, over *Overlay) (*File, error) {
 	d, err := OpenDatabase(ctx, over, over.Size())
 	if err != nil {
 		return nil, err
@@ -79,11 +77,11 @@ func OpenOverlay(ctx context.Context, over *overlay.File) (*File, error) {
 }
 
 // Overlay returns what was given to [OpenOverlay], or nil.
-func (f *File) Overlay() *overlay.File { return f.over }
+func (f *File) Overlay() *Overlay { return f.over }
 
 // copyOverlay is CopyDatabase without a SHA256. The hash of the entries shows a change instead.
 func (f *File) copyOverlay(ctx context.Context, w io.Writer) error {
-	if err := pipeline.Copy(ctx, io.NewSectionReader(f.over, 0, f.over.Size()), w); err != nil {
+	if err := parallel.Copy(ctx, io.NewSectionReader(f.over, 0, f.over.Size()), w); err != nil {
 		return err
 	}
 	return f.EachKept(ctx, true, func(string) func(key, value []byte) error { return func(_, _ []byte) error { return nil } })

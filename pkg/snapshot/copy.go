@@ -8,8 +8,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 )
 
 // OpenCopy is [Open] that copies the file into an empty one on the way. The File then reads the copy, which must stay open.
@@ -49,7 +49,7 @@ func OpenSealed(ctx context.Context, file *os.File) (*File, error) {
 // appendSeal appends the sha256 of a file's size bytes, and returns that of the whole file.
 func appendSeal(ctx context.Context, file *os.File, size int64) (string, error) {
 	h := sha256.New()
-	if err := pipeline.Copy(ctx, io.NewSectionReader(file, 0, size), h); err != nil {
+	if err := parallel.Copy(ctx, io.NewSectionReader(file, 0, size), h); err != nil {
 		return "", err
 	}
 	seal := h.Sum(nil)
@@ -61,7 +61,7 @@ func appendSeal(ctx context.Context, file *os.File, size int64) (string, error) 
 // MoveDatabase makes the temporary file that f reads a database at path, without a copy, after which f can't be read any
 // more. If that is impossible, it changes nothing, and returns [errors.ErrUnsupported].
 func (f *File) MoveDatabase(path string) error {
-	if f.file == nil || tmpfile.Link(f.file, path) != nil {
+	if f.file == nil || durable.LinkTemp(f.file, path) != nil {
 		return errors.ErrUnsupported
 	}
 	_, err := f.Unseal()

@@ -10,7 +10,7 @@ import (
 	"io"
 	"math"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 )
 
 // HeadSize is how much of a file [Start] needs: 1 MiB of stray bytes, and the two meta pages.
@@ -89,7 +89,7 @@ func startIn(r io.ReaderAt, from int64) (offset, size int64, found bool) {
 // database may have unused pages after those that it counts. whole is the sha256 of the database and its seal.
 func findSeal(ctx context.Context, r *io.SectionReader, meta boltMeta) (end int64, seal []byte, whole string, err error) {
 	h, after := sha256.New(), make([]byte, sealSize)
-	if err := pipeline.Copy(ctx, io.NewSectionReader(r, 0, meta.size()), h); err != nil {
+	if err := parallel.Copy(ctx, io.NewSectionReader(r, 0, meta.size()), h); err != nil {
 		return 0, nil, "", err
 	}
 	page := make([]byte, meta.pageSize)

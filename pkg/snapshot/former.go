@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // confState is raft's list of the members.

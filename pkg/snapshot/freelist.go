@@ -2,8 +2,6 @@ package snapshot
 
 import (
 	"os"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/pages"
 )
 
 // ListFreePages adds a list of its free pages to an unchanged copy of f's database, without the sha256. etcd stores none,
@@ -38,7 +36,7 @@ func (f *File) ListFreePages(database *os.File) error {
 
 // page returns the start of the page that has this meta. bbolt alternates between pages 0 and 1.
 func (m boltMeta) page() []byte {
-	return pages.Meta{PageSize: m.pageSize, Root: m.root, Freelist: m.freelist, Pages: m.high, Transaction: m.txid}.Page()
+	return PageMeta{PageSize: m.pageSize, Root: m.root, Freelist: m.freelist, Pages: m.high, Transaction: m.txid}.Page()
 }
 
 func putHeader(b []byte, p page) {

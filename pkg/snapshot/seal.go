@@ -12,8 +12,8 @@ import (
 	"os"
 	"unicode/utf8"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 )
 
 // sealSize is the length of the sha256 that etcd appends to a snapshot. A bbolt file has a whole
@@ -55,7 +55,7 @@ func copySealed(ctx context.Context, r io.ReaderAt, size int64, to io.Writer) (s
 		return "", readError(err)
 	}
 	h := sha256.New()
-	if err := pipeline.Copy(ctx, io.NewSectionReader(r, 0, size-sealSize), h, to); err != nil {
+	if err := parallel.Copy(ctx, io.NewSectionReader(r, 0, size-sealSize), h, to); err != nil {
 		return "", readError(err)
 	}
 	if sum := h.Sum(nil); !bytes.Equal(sum, seal[:]) {
@@ -101,7 +101,7 @@ func (f *File) CopyDatabase(ctx context.Context, w io.Writer) error {
 		return damaged("%s has changed since it was verified", f.Path)
 	}
 	h := sha256.New()
-	if err := pipeline.Copy(ctx, io.NewSectionReader(file, 0, size-sealSize), h, w); err != nil {
+	if err := parallel.Copy(ctx, io.NewSectionReader(file, 0, size-sealSize), h, w); err != nil {
 		return err
 	}
 	if _, err := io.Copy(h, io.NewSectionReader(file, size-sealSize, sealSize)); err != nil {

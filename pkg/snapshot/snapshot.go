@@ -1,6 +1,6 @@
 // Package snapshot reads and verifies etcd databases, in snapshot files and in data directories.
 //
-//	file, err := snapshot.Open(ctx, "snapshot.db")
+//	file, err := Open(ctx, "snapshot.db")
 //	if err != nil {
 //		return err // it is damaged, or not a snapshot
 //	}
@@ -21,9 +21,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/restore/overlay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 var (
@@ -58,9 +57,9 @@ type File struct {
 	// Gaps is the one of Warnings that is about lost records; or it is zero.
 	Gaps warning.Warning `json:"-"`
 
-	file  *os.File      // the file given to OpenFile, which the caller closes
-	found *Found        // set by Found.Open
-	over  *overlay.File // set by OpenOverlay; it is read in place of file
+	file  *os.File // the file given to OpenFile, which the caller closes
+	found *Found   // set by Found.Open
+	over  *Overlay // set by OpenOverlay; it is read in place of file
 	// layout spares passes over a copy. It is nil unless this package made the File.
 	layout *layout
 }

@@ -13,8 +13,6 @@ import (
 	"regexp"
 	"strings"
 	"time"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/stall"
 )
 
 // stallLimit is how long a request to an object store may make no progress. The clients then try it again, up to three
@@ -92,7 +90,7 @@ func newClient(roots *x509.CertPool, limit time.Duration) *http.Client {
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
 		MaxIdleConnsPerHost: aheadSmall, IdleConnTimeout: 90 * time.Second, ExpectContinueTimeout: time.Second, DisableCompression: true,
 	}
-	return &http.Client{Transport: storeOnly{&stall.Transport{Base: base, Limit: limit}}, CheckRedirect: keepsMethod}
+	return &http.Client{Transport: storeOnly{&StallTransport{Base: base, Limit: limit}}, CheckRedirect: keepsMethod}
 }
 
 // keepsMethod follows only the redirects that keep the method: after the others, an upload would continue as a GET and

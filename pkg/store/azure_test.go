@@ -9,4 +9,4 @@ import (
 )
 
 // TestContractOfAzure runs with make test-azure, because the emulator needs node and npm.
-func TestContractOfAzure(t *testing.T) { contractOfServer(t, azure.Start(t), upload(0)) }
+func TestContractOfAzure(t *testing.T) { contractOfServer(t, azure.Start(t), testUpload(0)) }

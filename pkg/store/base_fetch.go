@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/pipeline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 )
 
 // FetchBase copies what ReadBase returns into an empty file, and then calls examine, which may read that file.
@@ -34,7 +34,7 @@ func (a *Archive) FetchBase(ctx context.Context, timeline TimelineID, b Base, fi
 		}
 		return err
 	})
-	err = pipeline.Copy(ctx, r, io.MultiWriter(file, written))
+	err = parallel.Copy(ctx, r, io.MultiWriter(file, written))
 	close(written.sizes)
 	_ = r.Close() // only read
 	if err != nil {

@@ -15,8 +15,6 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"gocloud.dev/gcerrors"
 	"google.golang.org/api/googleapi"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/stall"
 )
 
 // The causes of a store's errors. None of them says anything about the archive in the store.
@@ -108,7 +106,7 @@ func explain(ctx context.Context, err error) error {
 		return known
 	}
 	if cause := causeOf(err); cause != nil {
-		if broken, ok := errors.AsType[*stall.Error](err); ok {
+		if broken, ok := errors.AsType[*StallError](err); ok {
 			err = broken // without the request's URL, which may contain a token
 		}
 		return &failure{cause, err}
@@ -118,7 +116,7 @@ func explain(ctx context.Context, err error) error {
 
 // ended returns the error of a context that has ended, or the store's failure that ended it.
 func ended(ctx context.Context) error {
-	if cause := context.Cause(ctx); errors.As(cause, new(*failure)) || errors.As(cause, new(*stall.Error)) {
+	if cause := context.Cause(ctx); errors.As(cause, new(*failure)) || errors.As(cause, new(*StallError)) {
 		return cause
 	}
 	return ctx.Err()
@@ -129,7 +127,7 @@ func causeOf(err error) error {
 	google, _ := errors.AsType[*googleapi.Error](err)
 	token, _ := errors.AsType[*auth.Error](err)
 	switch {
-	case errors.As(err, new(*stall.Error)):
+	case errors.As(err, new(*StallError)):
 		return ErrUnreachable
 	case codeCauses[code] != nil:
 		return codeCauses[code]

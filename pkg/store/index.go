@@ -14,7 +14,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -22,7 +21,7 @@ import (
 const indexFolder = "index/"
 
 // maxIndex limits the stored size of an index.
-const maxIndex = keyindex.MaxSize + 64<<10
+const maxIndex = segment.MaxIndexSize + 64<<10
 
 // indexPattern also matches the name of a file in a folder while it is written.
 var indexPattern = regexp.MustCompile(`^keys-([0-9a-f]{16})-([0-9a-f]{16})-[0-9a-f]{8}\.kidx(\.age)?(\.[0-9a-f]+\.tmp)?$`)
@@ -30,7 +29,7 @@ var indexPattern = regexp.MustCompile(`^keys-([0-9a-f]{16})-([0-9a-f]{16})-[0-9a
 // index is the object of an index.
 type index struct {
 	stored
-	keyindex.Range
+	segment.IndexRange
 }
 
 // indexes lists the indexes of a timeline, ascending by first revision.
@@ -41,7 +40,7 @@ func (a *Archive) indexes(ctx context.Context, timeline TimelineID) (list []inde
 			first, err1 := strconv.ParseInt(part[1], 16, 64)
 			last, err2 := strconv.ParseInt(part[2], 16, 64)
 			if err1 == nil && err2 == nil {
-				list = append(list, index{o, keyindex.Range{First: segment.Revision(first), Last: segment.Revision(last)}})
+				list = append(list, index{o, segment.IndexRange{First: segment.Revision(first), Last: segment.Revision(last)}})
 			}
 		}
 	}
@@ -52,10 +51,10 @@ func (a *Archive) indexes(ctx context.Context, timeline TimelineID) (list []inde
 // An index that can't be used, for whatever reason, rules out nothing. If indexes disagree, the segment is read: so adding
 // a correct one repairs a wrong one, also where nothing can be replaced.
 func (a *Archive) MayChange(ctx context.Context, t Timeline, segments []Segment, key string) []Segment {
-	indexed, changed := map[segment.WriterID][]keyindex.Range{}, map[segment.WriterID][]keyindex.Range{}
+	indexed, changed := map[segment.WriterID][]segment.IndexRange{}, map[segment.WriterID][]segment.IndexRange{}
 	for _, found := range a.lookUp(ctx, t, segments, key) {
 		indexed[found.writer] = append(indexed[found.writer], found.all)
-		changed[found.writer] = append(changed[found.writer], subtract([]keyindex.Range{found.all}, found.unchanged)...)
+		changed[found.writer] = append(changed[found.writer], subtract([]segment.IndexRange{found.all}, found.unchanged)...)
 	}
 	for writer, ranges := range indexed {
 		indexed[writer] = subtract(join(ranges), join(changed[writer]))
@@ -64,11 +63,11 @@ func (a *Archive) MayChange(ctx context.Context, t Timeline, segments []Segment,
 }
 
 // subtract returns the revisions of some ranges that are not in others. Both ascend, and don't overlap.
-func subtract(ranges, others []keyindex.Range) (rest []keyindex.Range) {
+func subtract(ranges, others []segment.IndexRange) (rest []segment.IndexRange) {
 	for _, r := range ranges {
 		for ; len(others) > 0 && others[0].First <= r.Last; others = others[1:] { // each is within one of ranges
 			if r.First < others[0].First {
-				rest = append(rest, keyindex.Range{First: r.First, Last: others[0].First - 1})
+				rest = append(rest, segment.IndexRange{First: r.First, Last: others[0].First - 1})
 			}
 			r.First = others[0].Last + 1
 		}
@@ -81,10 +80,10 @@ func subtract(ranges, others []keyindex.Range) (rest []keyindex.Range) {
 
 // Indexes returns the indexes of a timeline, for an audit. Without a private key, encrypted ones are checked only as
 // they are stored.
-func (a *Archive) Indexes(ctx context.Context, t Timeline) (files []keyindex.File, err error) {
+func (a *Archive) Indexes(ctx context.Context, t Timeline) (files []segment.IndexFile, err error) {
 	list, err := a.indexes(ctx, t.ID)
 	for _, x := range slices.DeleteFunc(list, func(x index) bool { return strings.HasSuffix(x.name, ".tmp") }) {
-		files = append(files, keyindex.File{Name: indexFolder + x.name, Range: x.Range, Read: func(ctx context.Context) ([]byte, error) {
+		files = append(files, segment.IndexFile{Name: indexFolder + x.name, IndexRange: x.IndexRange, Read: func(ctx context.Context) ([]byte, error) {
 			plain, err := a.openIndex(ctx, t, x)
 			if err == nil {
 				_, err = x.lookUp(t, plain, 0)
@@ -93,7 +92,7 @@ func (a *Archive) Indexes(ctx context.Context, t Timeline) (files []keyindex.Fil
 			case errors.Is(err, ErrNotFound), errors.Is(err, ErrSealed) && len(a.keys.Identities) == 0: // the first is pruned
 				return nil, nil
 			case unusable(err), errors.Is(err, ErrSealed), errors.Is(err, ErrOtherCluster):
-				return nil, &keyindex.UnusableError{Err: err, OtherKey: errors.Is(err, ErrSealed)}
+				return nil, &segment.UnusableIndexError{Err: err, OtherKey: errors.Is(err, ErrSealed)}
 			}
 			return plain, err
 		}})
@@ -103,7 +102,7 @@ func (a *Archive) Indexes(ctx context.Context, t Timeline) (files []keyindex.Fil
 
 // Unindexed returns those of some segments for which a has no index that it can use.
 func (a *Archive) Unindexed(ctx context.Context, t Timeline, segments []Segment) []Segment {
-	indexed := map[segment.WriterID][]keyindex.Range{}
+	indexed := map[segment.WriterID][]segment.IndexRange{}
 	for _, found := range a.lookUp(ctx, t, segments, "") {
 		indexed[found.writer] = append(indexed[found.writer], found.all)
 	}
@@ -113,8 +112,8 @@ func (a *Archive) Unindexed(ctx context.Context, t Timeline, segments []Segment)
 // lookup is what an index says about a key, in the segments of one writer.
 type lookup struct {
 	writer    segment.WriterID
-	all       keyindex.Range
-	unchanged []keyindex.Range
+	all       segment.IndexRange
+	unchanged []segment.IndexRange
 }
 
 // lookUp looks up a key in each usable index that has some of the segments.
@@ -128,7 +127,7 @@ func (a *Archive) lookUp(ctx context.Context, t Timeline, segments []Segment, ke
 	list = slices.DeleteFunc(list, func(x index) bool {
 		return x.Last < first || x.First > last || x.size > maxIndex || strings.HasSuffix(x.name, ".tmp")
 	})
-	hash := keyindex.HashOf([]byte(key))
+	hash := segment.KeyHashOf([]byte(key))
 	look := func(ctx context.Context, x index) (*lookup, error) {
 		found, err := a.readIndex(ctx, t, x, hash)
 		if errors.Is(err, ErrUnreachable) { // don't wait for each of the others
@@ -149,11 +148,11 @@ func (a *Archive) lookUp(ctx context.Context, t Timeline, segments []Segment, ke
 
 // indexDecoder limits what a forged index unpacks to.
 var indexDecoder = sync.OnceValues(func() (*zstd.Decoder, error) {
-	return zstd.NewReader(nil, zstd.WithDecoderMaxMemory(keyindex.MaxSize))
+	return zstd.NewReader(nil, zstd.WithDecoderMaxMemory(segment.MaxIndexSize))
 })
 
 // readIndex returns what an index says about a key, or nil with an error.
-func (a *Archive) readIndex(ctx context.Context, t Timeline, x index, hash keyindex.Hash) (*lookup, error) {
+func (a *Archive) readIndex(ctx context.Context, t Timeline, x index, hash segment.KeyHash) (*lookup, error) {
 	plain, err := a.openIndex(ctx, t, x)
 	if err != nil {
 		return nil, err
@@ -179,8 +178,8 @@ func (a *Archive) openIndex(ctx context.Context, t Timeline, x index) ([]byte, e
 }
 
 // lookUp returns what the unpacked index says about a key.
-func (x index) lookUp(t Timeline, plain []byte, hash keyindex.Hash) (*lookup, error) {
-	head, unchanged, err := keyindex.Unchanged(plain, x.Last, hash)
+func (x index) lookUp(t Timeline, plain []byte, hash segment.KeyHash) (*lookup, error) {
+	head, unchanged, err := segment.Unchanged(plain, x.Last, hash)
 	if err != nil {
 		err = damaged("%v", err)
 	} else if head.Timeline != string(t.ID) || head.First != x.First {
@@ -189,7 +188,7 @@ func (x index) lookUp(t Timeline, plain []byte, hash keyindex.Hash) (*lookup, er
 	if err := cmp.Or(err, SameCluster(t.Identity.Segment(), segment.Identity{KubeSystemUID: head.KubeSystemUID, Cluster: head.Cluster})); err != nil {
 		return nil, err
 	}
-	return &lookup{head.Writer, x.Range, unchanged}, nil
+	return &lookup{head.Writer, x.IndexRange, unchanged}, nil
 }
 
 func (a *Archive) unpackIndex(body []byte, sealed bool) ([]byte, error) {
@@ -209,13 +208,13 @@ func (a *Archive) unpackIndex(body []byte, sealed bool) ([]byte, error) {
 }
 
 // without returns the segments that have a revision outside the ranges for their writer.
-func without(segments []Segment, ranges map[segment.WriterID][]keyindex.Range) (rest []Segment) {
+func without(segments []Segment, ranges map[segment.WriterID][]segment.IndexRange) (rest []Segment) {
 	for writer := range ranges {
 		ranges[writer] = join(ranges[writer])
 	}
 	for _, s := range segments {
 		own := ranges[s.Writer]
-		i, _ := slices.BinarySearchFunc(own, s.Last, func(r keyindex.Range, last segment.Revision) int { return cmp.Compare(r.Last, last) })
+		i, _ := slices.BinarySearchFunc(own, s.Last, func(r segment.IndexRange, last segment.Revision) int { return cmp.Compare(r.Last, last) })
 		if i == len(own) || own[i].First > s.First {
 			rest = append(rest, s)
 		}
@@ -224,8 +223,8 @@ func without(segments []Segment, ranges map[segment.WriterID][]keyindex.Range) (
 }
 
 // join sorts ranges, and makes one of those that touch.
-func join(ranges []keyindex.Range) (joined []keyindex.Range) {
-	slices.SortFunc(ranges, func(a, b keyindex.Range) int { return cmp.Compare(a.First, b.First) })
+func join(ranges []segment.IndexRange) (joined []segment.IndexRange) {
+	slices.SortFunc(ranges, func(a, b segment.IndexRange) int { return cmp.Compare(a.First, b.First) })
 	for _, r := range ranges {
 		if n := len(joined); n > 0 && r.First-1 <= joined[n-1].Last {
 			joined[n-1].Last = max(joined[n-1].Last, r.Last)

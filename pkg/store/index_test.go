@@ -9,7 +9,6 @@ import (
 	"filippo.io/age"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -21,7 +20,7 @@ func (s *signing) putIndex(a *Archive, timeline Timeline, keys ...string) string
 	s.t.Helper()
 	x := a.NewIndexer(timeline.ID, timeline.Identity.Segment())
 	for i, key := range keys {
-		part := keyindex.Part{Writer: threeSegments[i].Writer}
+		part := segment.IndexPart{Writer: threeSegments[i].Writer}
 		events := []segment.Event{{Tombstone: true, Record: protowire.AppendString([]byte{0x0a}, key)}}
 		part.Add(segment.Change{Revision: threeSegments[i].First, Events: events})
 		part.Add(segment.Change{Revision: threeSegments[i].Last, Events: events})
@@ -102,8 +101,8 @@ func TestIndexForAnotherKeyIsNoDamage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	problems, err := keyindex.NewAudit(files).Finish(t.Context(), []keyindex.Part{{Writer: 1, First: 10, Last: 19}})
-	if err != nil || len(problems) == 0 || slices.ContainsFunc(problems, func(p keyindex.Problem) bool { return !p.Harmless }) {
+	problems, err := segment.NewIndexAudit(files).Finish(t.Context(), []segment.IndexPart{{Writer: 1, First: 10, Last: 19}})
+	if err != nil || len(problems) == 0 || slices.ContainsFunc(problems, func(p segment.IndexProblem) bool { return !p.Harmless }) {
 		t.Errorf("%+v, %v", problems, err)
 	}
 }

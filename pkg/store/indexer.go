@@ -12,7 +12,6 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/agessh"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -59,19 +58,19 @@ func isHybrid(r age.Recipient) bool {
 // Indexer stores which keys changed in the segments of a timeline, so that a search for one key can skip the others.
 type Indexer struct {
 	archive *Archive
-	head    keyindex.Head
-	open    keyindex.Builder
+	head    segment.IndexHead
+	open    segment.IndexBuilder
 	// Objects and Bytes count what it has stored.
 	Objects, Bytes int64
 }
 
 // NewIndexer returns an Indexer that encrypts and signs like the rest of what a writes.
 func (a *Archive) NewIndexer(timeline TimelineID, cluster segment.Identity) *Indexer {
-	return &Indexer{archive: a, head: keyindex.Head{Timeline: string(timeline), KubeSystemUID: cluster.KubeSystemUID, Cluster: cluster.Cluster}}
+	return &Indexer{archive: a, head: segment.IndexHead{Timeline: string(timeline), KubeSystemUID: cluster.KubeSystemUID, Cluster: cluster.Cluster}}
 }
 
 // Add adds the keys of a segment. It stores an index whenever one is complete. If that fails, it forgets that index.
-func (x *Indexer) Add(ctx context.Context, part keyindex.Part) (err error) {
+func (x *Indexer) Add(ctx context.Context, part segment.IndexPart) (err error) {
 	if !x.open.Fits(part) {
 		err = x.Flush(ctx)
 	}
@@ -88,7 +87,7 @@ func (x *Indexer) Flush(ctx context.Context) error {
 		return nil
 	}
 	plain, err := x.open.Encode(x.head)
-	x.open = keyindex.Builder{}
+	x.open = segment.IndexBuilder{}
 	if err != nil {
 		return err
 	}

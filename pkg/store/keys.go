@@ -16,8 +16,7 @@ import (
 	"filippo.io/age/armor"
 	"golang.org/x/crypto/ssh"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/secret"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // Keys are for encryption and signatures. To encrypt, a writer needs only recipients, which are
@@ -80,7 +79,7 @@ func (k Keys) unseal(r io.Reader, sealed bool) (io.Reader, error) {
 // one key per line. Errors are ErrKeys.
 func ParseRecipients(texts []string) (list []age.Recipient, err error) {
 	for _, text := range texts {
-		if secret.In(text) {
+		if input.HasKey(text) {
 			return nil, fmt.Errorf("%w: recipient: that is a secret key: a recipient is the public one, age1…", ErrKeys)
 		}
 		more, err := parseRecipient(string(input.Unquote([]byte(text))))
@@ -135,7 +134,7 @@ func parsePublicKey(text string) (age.Recipient, error) {
 	if strings.HasPrefix(text, "ssh-") {
 		return agessh.ParseRecipient(text)
 	}
-	if strings.HasPrefix(text, "AGE-SECRET-KEY-") || secret.In(text) {
+	if strings.HasPrefix(text, "AGE-SECRET-KEY-") || input.HasKey(text) {
 		return nil, errors.New("there is a secret key: a recipient is the public one, age1…")
 	}
 	if !strings.HasPrefix(text, "age1") { // age's error would show the line, which may be another program's secret
@@ -165,8 +164,8 @@ func ReadIdentities(paths []string, passphrase func(file string) (string, error)
 
 // ReadKeyFile is ReadIdentities for one file. It also returns the file's decrypted text, for its comments.
 func ReadKeyFile(path string, passphrase func(file string) (string, error)) (list []age.Identity, text []byte, err error) {
-	if secret.In(path) {
-		return nil, nil, fmt.Errorf("%w %s: %w", ErrIdentity, secret.Hidden, errNotFile)
+	if input.HasKey(path) {
+		return nil, nil, fmt.Errorf("%w %s: %w", ErrIdentity, input.HiddenKey, errNotFile)
 	}
 	content, err := input.Read(path)
 	if err == nil {

@@ -11,8 +11,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/secret"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -154,8 +153,8 @@ func publicHalf(key ed25519.PrivateKey) ed25519.PublicKey {
 // per line. Errors are ErrKeys.
 func ParseWriters(texts []string) (list []ed25519.PublicKey, err error) {
 	for _, text := range texts {
-		if secret.In(text) {
-			return nil, fmt.Errorf("%w %s: this is a secret key: use the writer's public key, ssh-ed25519 …", ErrTrustedWriter, secret.Hidden)
+		if input.HasKey(text) {
+			return nil, fmt.Errorf("%w %s: this is a secret key: use the writer's public key, ssh-ed25519 …", ErrTrustedWriter, input.HiddenKey)
 		}
 		more, err := parseWriter(string(input.Unquote([]byte(text))))
 		if err != nil {
@@ -200,8 +199,8 @@ func ReadSigner(path string) (ed25519.PrivateKey, error) { return ReadSignerWith
 
 // ReadSignerWith is [ReadSigner] for a key that may have a passphrase. passphrase is as for [ReadIdentities].
 func ReadSignerWith(path string, passphrase func(file string) (string, error)) (ed25519.PrivateKey, error) {
-	if secret.In(path) {
-		return nil, fmt.Errorf("%w %s: %w", ErrSigner, secret.Hidden, errNotFile)
+	if input.HasKey(path) {
+		return nil, fmt.Errorf("%w %s: %w", ErrSigner, input.HiddenKey, errNotFile)
 	}
 	key, err := readSigner(path, passphrase)
 	if err != nil {

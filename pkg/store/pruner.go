@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // SignedError means that a base is signed, and the archive was opened without trusted writers. Anyone's base would then

@@ -7,8 +7,8 @@ import (
 	"sort"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // spared is the age, by the time in its name, up to which an object is never deleted.

@@ -16,7 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/input"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // s3Settings are the credentials and settings for S3. Region is empty if nothing names one.

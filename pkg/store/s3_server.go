@@ -22,8 +22,6 @@ import (
 	endpoints "github.com/aws/smithy-go/endpoints"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/stall"
 )
 
 // dialect is how requests to one S3 server must look.
@@ -88,7 +86,7 @@ func (s *s3Server) handle(ctx context.Context, in middleware.InitializeInput, ne
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), s.limit/4)
 		defer cancel()
 	case *s3.CompleteMultipartUploadInput: // some servers copy all parts before they answer
-		ctx = stall.WithExtra(ctx, time.Duration(len(input.MultipartUpload.Parts))*s.limit/20)
+		ctx = WithExtra(ctx, time.Duration(len(input.MultipartUpload.Parts))*s.limit/20)
 	}
 	for changes := 0; ; changes++ {
 		used := *s.dialect.Load()

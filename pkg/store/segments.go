@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/stall"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -20,7 +19,7 @@ func (a *Archive) SealBody(w io.Writer) (io.WriteCloser, error) { return a.keys.
 // can be repeated. If another object has its name, the error is ErrExists. It returns at the first
 // request that stalls, so that the caller can report a silent store early, and then repeat the upload.
 func (a *Archive) PutSegment(ctx context.Context, timeline TimelineID, e *segment.Envelope, body io.Reader) error {
-	ctx, stop := stall.WithAbort(ctx)
+	ctx, stop := WithAbort(ctx)
 	defer stop()
 	s := Segment{Name: e.Name(), Sealed: a.keys.Encrypts()}
 	key := a.key(timeline, s.object())
@@ -44,7 +43,7 @@ func (a *Archive) PutSegment(ctx context.Context, timeline TimelineID, e *segmen
 
 // PutIdle records that a revision was still the latest at a time. It returns at the first request that stalls.
 func (a *Archive) PutIdle(ctx context.Context, timeline TimelineID, m Mark) error {
-	ctx, stop := stall.WithAbort(ctx)
+	ctx, stop := WithAbort(ctx)
 	defer stop()
 	key := a.key(timeline, m.name("idle"))
 	err := a.bucket.put(ctx, key, func(io.Writer) error { return nil })
@@ -60,7 +59,7 @@ func (a *Archive) unlessSame(ctx context.Context, key string, size, n int64, sum
 	}
 	if errors.Is(err, ErrUnreachable) { // don't wait for all attempts a second time
 		var stop context.CancelFunc
-		ctx, stop = stall.WithAbort(ctx)
+		ctx, stop = WithAbort(ctx)
 		defer stop()
 	}
 	attributes, attrErr := a.bucket.Attributes(ctx, key)

@@ -71,7 +71,7 @@ func contractOfProgram(t *testing.T, set binaries.Set, lock bool, command func(b
 			}
 			return bucket.Try(ctx)
 		})
-	contract(t, open(address, secret), upload(0))
+	contract(t, open(address, secret), testUpload(0))
 	if err := open(address, "wrong").Try(t.Context()); !errors.Is(err, ErrWrongKeys) {
 		t.Errorf("%v, want ErrWrongKeys", err)
 	}

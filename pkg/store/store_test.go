@@ -30,7 +30,7 @@ import (
 // TestContract runs the same tests on every kind of bucket that needs no program.
 func TestContract(t *testing.T) {
 	t.Run("memory", func(t *testing.T) {
-		contract(t, &Bucket{Bucket: memblob.OpenBucket(nil), name: "mem"}, upload(0))
+		contract(t, &Bucket{Bucket: memblob.OpenBucket(nil), name: "mem"}, testUpload(0))
 	})
 	t.Run("folder", func(t *testing.T) {
 		needs.Unix(t, "file modes")
@@ -39,7 +39,7 @@ func TestContract(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		contract(t, bucket, upload(0))
+		contract(t, bucket, testUpload(0))
 		err = filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
 			if err != nil {
 				return err
@@ -97,8 +97,8 @@ func contractOfServer(t *testing.T, s server, fill filler) {
 // filler stores one of the many objects that a test only lists.
 type filler func(ctx context.Context, bucket *Bucket, key string) error
 
-// upload is a filler for any store. Google's client allocates its whole buffer for each object; 0 is the usual size.
-func upload(buffer int) filler {
+// testUpload is a filler for any store. Google's client allocates its whole buffer for each object; 0 is the usual size.
+func testUpload(buffer int) filler {
 	return func(ctx context.Context, bucket *Bucket, key string) error {
 		return bucket.WriteAll(ctx, key, []byte("x"), &blob.WriterOptions{BeforeWrite: bucket.ownerOnly, BufferSize: buffer})
 	}

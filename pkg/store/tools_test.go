@@ -14,5 +14,5 @@ import (
 // TestToolContract is TestContract on servers that others have written.
 func TestToolContract(t *testing.T) {
 	contractOfS3(t, s3.Start)
-	t.Run("GCS", func(t *testing.T) { contractOfServer(t, gcs.Start(t), upload(googleapi.MinUploadChunkSize)) })
+	t.Run("GCS", func(t *testing.T) { contractOfServer(t, gcs.Start(t), testUpload(googleapi.MinUploadChunkSize)) })
 }

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/etcd/quota"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 const gib = int64(1) << 30
@@ -116,16 +116,16 @@ func judgeSnapshotCount(a *adviser, value string) ruling {
 func judgeQuota(a *adviser, value string) ruling {
 	current, _ := strconv.ParseInt(value, 10, 64)
 	size, missing := a.largestDB()
-	most, share := max(quota.Largest, quota.For(size)), float64(size)/float64(current)
+	most, share := max(etcd.LargestQuota, etcd.QuotaFor(size)), float64(size)/float64(current)
 	switch {
 	case current < 0:
 		return ruling{LevelWarning, strconv.FormatInt(most, 10), "there is no quota: the database may grow until the disk is full"}
-	case current > quota.Largest && most > quota.Largest:
+	case current > etcd.LargestQuota && most > etcd.LargestQuota:
 		return ruling{LevelWarning, "", "etcd itself warns of more than 8 GiB, but the database needs more: make it smaller first"}
-	case current > quota.Largest:
+	case current > etcd.LargestQuota:
 		return ruling{LevelWarning, strconv.FormatInt(most, 10), "etcd itself warns of more than 8 GiB: a restart reads all of it, and memory must hold it"}
-	case share >= a.options.FullDB && current < quota.Largest:
-		return ruling{LevelWarning, strconv.FormatInt(quota.Raised(size, current), 10),
+	case share >= a.options.FullDB && current < etcd.LargestQuota:
+		return ruling{LevelWarning, strconv.FormatInt(etcd.RaisedQuota(size, current), 10),
 			fmt.Sprintf("the database has %.0f%% of it (from %.0f%% on is our own number): compact and defragment, or raise it", 100*share, 100*a.options.FullDB)}
 	case share >= a.options.FullDB:
 		return ruling{LevelWarning, "", fmt.Sprintf("the database has %.0f%% of it: compact and defragment", 100*share)}

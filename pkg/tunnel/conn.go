@@ -23,7 +23,7 @@ type conn struct {
 	pending  []byte       // the part of buffer that has not been read yet
 	inWrites atomic.Int32 // calls of Write that are running
 
-	readDeadline, writeDeadline *deadline
+	readDeadline, writeDeadline *connDeadline
 
 	closing sync.Once
 	closed  chan struct{}

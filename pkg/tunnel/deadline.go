@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// deadline is a deadline that can be changed. It works like the one in net.Pipe (net/pipe.go
+// connDeadline is a deadline that can be changed. It works like the one in net.Pipe (net/pipe.go
 // in the standard library).
-type deadline struct {
+type connDeadline struct {
 	onExpire func() // called when the deadline has passed; may be nil
 
 	mu     sync.Mutex
@@ -15,12 +15,12 @@ type deadline struct {
 	passed chan struct{} // closed when the deadline has passed
 }
 
-func newDeadline(onExpire func()) *deadline {
-	return &deadline{onExpire: onExpire, passed: make(chan struct{})}
+func newDeadline(onExpire func()) *connDeadline {
+	return &connDeadline{onExpire: onExpire, passed: make(chan struct{})}
 }
 
 // set changes the deadline. The zero time means that there is none.
-func (d *deadline) set(t time.Time) {
+func (d *connDeadline) set(t time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.timer != nil && !d.timer.Stop() {
@@ -41,7 +41,7 @@ func (d *deadline) set(t time.Time) {
 	d.expire(passed)
 }
 
-func (d *deadline) expire(passed chan struct{}) {
+func (d *connDeadline) expire(passed chan struct{}) {
 	close(passed)
 	if d.onExpire != nil {
 		d.onExpire()
@@ -49,11 +49,11 @@ func (d *deadline) expire(passed chan struct{}) {
 }
 
 // expired returns a channel that is closed when the current deadline has passed.
-func (d *deadline) expired() <-chan struct{} {
+func (d *connDeadline) expired() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.passed
 }
 
 // stop stops the timer.
-func (d *deadline) stop() { d.set(time.Time{}) }
+func (d *connDeadline) stop() { d.set(time.Time{}) }

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/dial"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 var (
@@ -66,7 +66,7 @@ func (e *Error) Error() string {
 	if status, ok := apiStatus(e.Err); ok && aboutNode(status.Message) {
 		return what + ": the API server can't reach the pod's node: " + strings.TrimSpace(status.Message[strings.LastIndex(status.Message, ": ")+1:])
 	}
-	if cause := dial.Cause(e.Err); cause != "" && errors.Is(e.Err, ErrUnreachable) {
+	if cause := deadline.DialCause(e.Err); cause != "" && errors.Is(e.Err, ErrUnreachable) {
 		return fmt.Sprintf("%s: %v: %s", what, ErrUnreachable, cause)
 	}
 	if e.Remote != "" {

@@ -20,7 +20,6 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd/api"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/kubelogin"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -79,7 +78,7 @@ func TestLoginByAPluginWhoseTokenExpires(t *testing.T) {
 		for _, expiry := range []string{"", `,"expirationTimestamp":"2000-01-01T00:00:00Z"`} {
 			file := t.TempDir() + "/token"
 			config.ExecProvider = &api.ExecConfig{APIVersion: version, Command: "sh", Args: []string{"-c", plugin, file, expiry}, InteractiveMode: "Never"}
-			renewing := kubelogin.Renewing(config)
+			renewing := RenewingLogin(config)
 			for i := range 2 {
 				if err := os.WriteFile(file, fmt.Append(nil, valid.Add(1)), 0o600); err != nil {
 					t.Fatal(err)
@@ -116,7 +115,7 @@ func TestLoginByOIDCRefreshesOnce(t *testing.T) {
 		config.AuthConfigPersister, config.AuthProvider = &saved, &api.AuthProviderConfig{Name: "oidc", Config: map[string]string{
 			"idp-issuer-url": issuer.URL, "client-id": t.Name(), "refresh-token": "first",
 		}}
-		other, renewing := must(url.Parse(strings.Replace(config.Host, "127.0.0.1", "localhost", 1))), kubelogin.Renewing(config)
+		other, renewing := must(url.Parse(strings.Replace(config.Host, "127.0.0.1", "localhost", 1))), RenewingLogin(config)
 		for _, c := range []*rest.Config{renewing, alternative(renewing, other).config, config, alternative(config, other).config} {
 			if err := use(c); err != nil || refreshes.Load() != 1 || saved["refresh-token"] != "second" {
 				t.Errorf("%s: %v, %d refreshes, saved %v", c.Host, err, refreshes.Load(), saved)
@@ -136,7 +135,7 @@ func TestLoginByOIDCEndsWithItsRequest(t *testing.T) {
 		}
 	}))
 	t.Cleanup(issuer.Close)
-	config := kubelogin.Renewing(&rest.Config{Host: "https://127.0.0.1:1", AuthProvider: &api.AuthProviderConfig{Name: "oidc", Config: map[string]string{
+	config := RenewingLogin(&rest.Config{Host: "https://127.0.0.1:1", AuthProvider: &api.AuthProviderConfig{Name: "oidc", Config: map[string]string{
 		"idp-issuer-url": issuer.URL, "client-id": t.Name(), "refresh-token": "first",
 	}}})
 	request := must(http.NewRequestWithContext(ctx, http.MethodGet, config.Host, nil))

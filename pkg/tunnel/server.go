@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"k8s.io/client-go/rest"
-
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/kubelogin"
 )
 
 // setupLimit is the longest time to wait for a connection, whatever the context's deadline.
@@ -57,7 +55,7 @@ func listServers(config *rest.Config, alternatives []string) ([]server, error) {
 
 // alternative returns another API server of the same cluster. Its certificate must have APIServerName.
 func alternative(config *rest.Config, u *url.URL) server {
-	c := kubelogin.At(config, u.String())
+	c := LoginAt(config, u.String())
 	c.ServerName = APIServerName
 	return server{u, c}
 }

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/unmark"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -201,7 +200,7 @@ func (o Object) cancel(ctx context.Context, client Etcd) error {
 		case !mayCancel(o.Object, now):
 			return fmt.Errorf("the deletion of %s can no longer be cancelled: %w", o, ErrTerminating)
 		}
-		value, err := unmark.Value(now.Value)
+		value, err := UnmarkValue(now.Value)
 		if err != nil {
 			return fmt.Errorf("%s: %w: %w", o, ErrTerminating, err)
 		}

@@ -12,7 +12,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -45,7 +44,7 @@ func (w *world) leaveOwnedByEncrypted(plan *Plan) {
 	w.belong()
 	for _, o := range w.lost {
 		if w.back[o.Object] == nil && (o.stored.Now == nil || w.isGoing(o)) && w.hasEncryptedOwner(o.Namespace, o.owners()) {
-			plan.Left = append(plan.Left, Left{Object: *o, Reason: reason.SealedOwner})
+			plan.Left = append(plan.Left, Left{Object: *o, Reason: ReasonSealedOwner})
 		}
 	}
 }
@@ -143,7 +142,7 @@ func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err err
 		case together && likely.have(o):
 			w.guessed[o.stored.Key] = true
 		case doubtful:
-			plan.Left = append(plan.Left, Left{Object: *o, Reason: reason.Undated})
+			plan.Left = append(plan.Left, Left{Object: *o, Reason: ReasonUndated})
 		case likely.have(o):
 			others = append(others, *o)
 		}

@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/managers"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
@@ -50,5 +49,5 @@ func (a API) giveBack(ctx context.Context, o Object) error {
 	if err != nil {
 		return err
 	}
-	return managers.GiveBack(ctx, client, FieldManager, now, then)
+	return GiveBackFields(ctx, client, FieldManager, now, then)
 }

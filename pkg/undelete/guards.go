@@ -8,10 +8,10 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // startLimit is how long the Pods behind a webhook or an APIService get to become ready.
@@ -43,7 +43,7 @@ func (p *Plan) awaitServers(ctx context.Context, live past.Source, guards []Obje
 			if p.Say != nil && limited.Err() == nil {
 				p.Say("waiting up to 30 seconds for a Pod of Service " + service.Namespace + "/" + service.Name + ", before " + guard.String() + " comes back")
 			}
-			for wait.Sleep(limited, time.Second) == nil && !p.isServed(limited, live, service) {
+			for deadline.Sleep(limited, time.Second) == nil && !p.isServed(limited, live, service) {
 				continue
 			}
 			if p.Say != nil && limited.Err() != nil && ctx.Err() == nil {

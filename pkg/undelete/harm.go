@@ -9,8 +9,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/marks"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -33,7 +31,7 @@ func (w *Waited) harm(ctx context.Context, s past.Source, preview Preview, block
 	if len(lost) == 0 {
 		return "", nil
 	}
-	if marks.IsOutline(lost[0].now) {
+	if IsOutline(lost[0].now) {
 		return "risk " + lost[0].String() + ", which is encrypted; pass --encryption-config, or save a copy of it first" + w.howToEnd(lost), nil
 	}
 	return "lose " + lost[0].String() + ", which this command can't bring back; save a copy of it first" + w.howToEnd(lost), nil
@@ -85,7 +83,7 @@ func (w *Waited) safeToRemove(p *Plan) map[types.UID]bool {
 	hasAPIServer := w.volumes != nil
 	heldBefore := !w.target.several() // those were read after the deletion began, when every blocker's life looks over
 	safe := map[types.UID]bool{}
-	orphans := slices.ContainsFunc(p.Left, func(left Left) bool { return left.Reason == reason.SealedOwner })
+	orphans := slices.ContainsFunc(p.Left, func(left Left) bool { return left.Reason == ReasonSealedOwner })
 	for _, o := range p.Objects {
 		safe[cmp.Or(o.UID, lifeOf(o.Stored()))] = o.meta != nil || !orphans
 	}

@@ -11,7 +11,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -218,7 +217,7 @@ func (w *world) judgeGoing(ctx context.Context, o *Object) (*Left, error) {
 	case o.Resource == "pods" && o.meta != nil && metav1.GetControllerOf(o.meta) != nil:
 		return &Left{Reason: "its " + metav1.GetControllerOf(o.meta).Kind + " makes it", rebuilt: true}, nil
 	case o.meta != nil && o.meta.DeletionTimestamp != nil:
-		return &Left{Reason: reason.Earlier, over: true}, nil
+		return &Left{Reason: ReasonEarlier, over: true}, nil
 	}
 	if o.Namespace != "" && !w.target.Is(namespaceOf(o.Object)) {
 		if stays, err := w.hasNamespace(ctx, o.Namespace); !stays {
@@ -236,7 +235,7 @@ func (w *world) judgeGoing(ctx context.Context, o *Object) (*Left, error) {
 	holder, _, err := w.holder(ctx, o.Object, w.again[o.stored.Key])
 	switch {
 	case holder != "" && o.meta == nil:
-		left.loss = reason.SealedGoing
+		left.loss = ReasonSealedGoing
 	case holder != "":
 		left.loss = "it is still being deleted, and waits for " + holder + afterwards
 	}

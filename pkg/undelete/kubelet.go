@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -33,7 +33,7 @@ func (p *Plan) AwaitKubelets(ctx context.Context, live past.Source) error {
 	if p.Say != nil {
 		p.Say(fmt.Sprintf("waiting %s, because a kubelet may still be stopping %s", etcd.Count(int(math.Ceil(left.Seconds())), "second"), pod))
 	}
-	return wait.Sleep(ctx, left)
+	return deadline.Sleep(ctx, left)
 }
 
 // stopping returns how much longer a kubelet may be stopping Pods of the plan, and the Pod that takes longest. A

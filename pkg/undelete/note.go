@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/gitops"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
@@ -130,5 +129,5 @@ func (o *Object) gitOps() string {
 	if len(o.owners()) > 0 { // it has inherited the marks
 		return ""
 	}
-	return gitops.Marked(o.meta.Labels, o.meta.Annotations)
+	return registry.MarkedByGitOps(o.meta.Labels, o.meta.Annotations)
 }

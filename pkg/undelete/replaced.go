@@ -9,8 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/changeable"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -18,7 +16,7 @@ import (
 // judgeReplaced is judge for an object whose key has another one now. A claim's data may still be on its old volume.
 func (w *world) judgeReplaced(ctx context.Context, o *Object, now past.KeyValue) (*Left, error) {
 	left := o.replaced(now, w.target.Object == o.Object)
-	if o.Group != "" || o.Resource != claimType || left.loss == reason.ReplacedSealed {
+	if o.Group != "" || o.Resource != claimType || left.loss == ReasonReplacedSealed {
 		return &left, nil
 	}
 	claim, err := registry.Decode(o.stored.Value)
@@ -29,7 +27,7 @@ func (w *world) judgeReplaced(ctx context.Context, o *Object, now past.KeyValue)
 		if successor, err := registry.Decode(now.Value); err != nil || !isBound(claim) || isBound(successor) {
 			return &left, err
 		}
-		left.Differs, left.loss = append(left.Differs, ".status.phase"), reason.Replaced // it names the volume, and doesn't get it
+		left.Differs, left.loss = append(left.Differs, ".status.phase"), ReasonReplaced // it names the volume, and doesn't get it
 	}
 	volume, _, _ := unstructured.NestedString(claim.Object, "spec", "volumeName")
 	switch obstacle, err := w.judgeClaim(ctx, o, claim); {
@@ -61,11 +59,11 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 	}
 	before, beforeErr := registry.Decode(o.stored.Value)
 	if beforeErr != nil || afterErr != nil {
-		left.loss = reason.ReplacedSealed
+		left.loss = ReasonReplacedSealed
 		return left
 	}
 	if o.Group == "" && after.GetKind() == "Node" { // what describes the machine as it is now is no loss
-		changeable.KeepState(after, before, true)
+		KeepState(after, before, true)
 		before.SetAnnotations(nil)
 		labels := before.GetLabels()
 		for name, value := range after.GetLabels() {
@@ -89,7 +87,7 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 		left.Differs = append(left.Differs, field.Path)
 	}
 	if slices.Sort(left.Differs); len(left.Differs) > 0 {
-		left.loss = reason.Replaced
+		left.loss = ReasonReplaced
 	}
 	return left
 }

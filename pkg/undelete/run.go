@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -57,7 +57,7 @@ func (p *Plan) Run(ctx context.Context, client Etcd, servers Servers) (Outcome, 
 	for rest := p.Objects; len(rest) > 0; {
 		size := batch(rest)
 		if done.Written > 0 {
-			if err := wait.Sleep(ctx, pause); err != nil {
+			if err := deadline.Sleep(ctx, pause); err != nil {
 				return done, err
 			}
 		}
@@ -101,7 +101,7 @@ func Retry(ctx context.Context, say func(string), do func() error) error {
 			say(text + "\nTrying again every second. Don't stop this command: etcd may have forgotten the deleted objects by now")
 			said = text
 		}
-		if err := wait.Sleep(ctx, time.Second); err != nil {
+		if err := deadline.Sleep(ctx, time.Second); err != nil {
 			return err
 		}
 	}

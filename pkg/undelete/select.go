@@ -12,8 +12,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/outlived"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -79,11 +77,11 @@ func (k *Kept) moments(ctx context.Context, now past.Source) (moments []moment, 
 		left := Left{Object: Object{Object: o}}
 		switch kv, exists := exist[key]; {
 		case !exists && chosen.begun[key]:
-			left.Reason = reason.TooLate
+			left.Reason = ReasonTooLate
 		case !exists, !chosen.begun[key] && deletedAt(&kv) != nil:
-			left.Reason = reason.SealedLabels
+			left.Reason = ReasonSealedLabels
 		case deletedAt(&kv) != nil:
-			left.Reason = reason.Stuck
+			left.Reason = ReasonStuck
 		default:
 			continue
 		}
@@ -131,7 +129,7 @@ func (k *Kept) deletions(ctx context.Context, now past.Source) (all []deleted, e
 	if err != nil {
 		return nil, err
 	}
-	same, err := outlived.Keys(ctx, k.Then, now, head, slices.Collect(maps.Keys(ended)))
+	same, err := past.OutlivedKeys(ctx, k.Then, now, head, slices.Collect(maps.Keys(ended)))
 	earlier := map[string]*past.Deletion{}
 	for _, key := range same {
 		earlier[key] = ended[key]
@@ -169,7 +167,7 @@ func (k *Kept) selected(ctx context.Context, now past.Source) (s selection, err 
 	case len(s.found) == 0 && len(s.unknown) > len(s.begun):
 		return s, fmt.Errorf("%w, so --selector can't read its labels", registry.ErrEncrypted)
 	case len(s.found) == 0 && len(s.begun) > 0:
-		return s, &reason.BegunError{Keys: s.unknown, Err: notDeleted(ctx, k.Then, target, k.At)}
+		return s, &BegunError{Keys: s.unknown, Err: notDeleted(ctx, k.Then, target, k.At)}
 	case len(s.found) == 0:
 		return s, notDeleted(ctx, k.Then, target, k.At)
 	}

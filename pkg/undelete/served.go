@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/metadata"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -21,7 +20,7 @@ import (
 func (p *Plan) Add(other *Plan) {
 	for _, left := range other.Left {
 		isKnown := func(known Left) bool { return known.Object.Object == left.Object.Object }
-		if (left.Reason == stillGoing || left.Reason == reason.SealedOwner) && !slices.ContainsFunc(p.Left, isKnown) {
+		if (left.Reason == stillGoing || left.Reason == ReasonSealedOwner) && !slices.ContainsFunc(p.Left, isKnown) {
 			p.Left = append(p.Left, left)
 		}
 	}

@@ -9,8 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // Servers has the resource types that each API server serves, by the server's name. It is empty if API servers
@@ -22,7 +21,7 @@ type Servers map[string]meta.ResettableRESTMapper
 // delete what they own.
 func (s Servers) Serve(ctx context.Context, definitions []Object) error {
 	if len(s) == 0 {
-		return wait.Sleep(ctx, limits.Of(ctx).Noticed)
+		return deadline.Sleep(ctx, LimitsOf(ctx).Noticed)
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	for name, types := range s {
@@ -37,7 +36,7 @@ func (s Servers) Serve(ctx context.Context, definitions []Object) error {
 }
 
 func untilServed(ctx context.Context, types meta.ResettableRESTMapper, definitions []Object) error {
-	deadline := time.Now().Add(30 * time.Second)
+	until := time.Now().Add(30 * time.Second)
 	for len(definitions) > 0 {
 		resource := schema.ParseGroupResource(definitions[0].Name)
 		switch _, err := types.ResourceFor(resource.WithVersion("")); {
@@ -45,11 +44,11 @@ func untilServed(ctx context.Context, types meta.ResettableRESTMapper, definitio
 			definitions = definitions[1:]
 			continue
 		case !meta.IsNoMatchError(err): // this server can't be asked
-			return wait.Sleep(ctx, limits.Of(ctx).Noticed)
-		case time.Now().After(deadline):
+			return deadline.Sleep(ctx, LimitsOf(ctx).Noticed)
+		case time.Now().After(until):
 			return fmt.Errorf("it does not serve %s yet", resource)
 		}
-		if err := wait.Sleep(ctx, 200*time.Millisecond); err != nil {
+		if err := deadline.Sleep(ctx, 200*time.Millisecond); err != nil {
 			return err
 		}
 		types.Reset()

@@ -18,12 +18,11 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/warning"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Waited is a namespace or a definition whose deletion has ended, with what was in it.
@@ -119,7 +118,7 @@ func Await(ctx context.Context, s past.Source, target Target, o Wait) (*Waited, 
 	if !target.has(namespaces) && !target.has(crds) {
 		return w, nil
 	}
-	return w, wait.Sleep(ctx, limits.Of(ctx).Settle)
+	return w, deadline.Sleep(ctx, LimitsOf(ctx).Settle)
 }
 
 // going returns the target's objects that are still being deleted. One that someone has recreated is not among them.
@@ -135,7 +134,7 @@ func (w *Waited) going(ctx context.Context, s past.Source) (going []past.KeyValu
 
 func (w *Waited) untilGone(ctx context.Context, s past.Source, o Wait) error {
 	var blockers []Blocker
-	limit := limits.Of(ctx)
+	limit := LimitsOf(ctx)
 	since, report, look := time.Now(), time.Now().Add(limit.Stuck/4), time.Now()
 	for {
 		var going []past.KeyValue
@@ -170,7 +169,7 @@ func (w *Waited) untilGone(ctx context.Context, s past.Source, o Wait) error {
 				since = time.Now()
 			}
 		}
-		if err := wait.Sleep(ctx, time.Second); err != nil {
+		if err := deadline.Sleep(ctx, time.Second); err != nil {
 			return err
 		}
 	}
@@ -286,7 +285,7 @@ func (w *Waited) Release(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-func (w *Waited) release(ctx context.Context, name string, deadline time.Time) (bool, error) {
+func (w *Waited) release(ctx context.Context, name string, until time.Time) (bool, error) {
 	for {
 		volume, err := w.volumes.Get(ctx, name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) { // its deletion had begun before its policy was changed
@@ -302,10 +301,10 @@ func (w *Waited) release(ctx context.Context, name string, deadline time.Time) (
 			err := w.setPolicy(ctx, name, corev1.PersistentVolumeReclaimDelete)
 			return err == nil, err
 		}
-		if time.Now().After(deadline) {
+		if time.Now().After(until) {
 			return false, nil
 		}
-		if err := wait.Sleep(ctx, 500*time.Millisecond); err != nil {
+		if err := deadline.Sleep(ctx, 500*time.Millisecond); err != nil {
 			return false, err
 		}
 	}

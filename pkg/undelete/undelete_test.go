@@ -26,7 +26,6 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/limits"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -59,7 +58,7 @@ func newCluster(t *testing.T) *cluster {
 
 // Context has short limits, because no controller and no API server runs here.
 func (c *cluster) Context() context.Context {
-	return limits.With(c.T.Context(), limits.Limits{Settle: time.Millisecond, Stuck: 100 * time.Millisecond, Noticed: time.Millisecond})
+	return undelete.WithLimits(c.T.Context(), undelete.Limits{Settle: time.Millisecond, Stuck: 100 * time.Millisecond, Noticed: time.Millisecond})
 }
 
 // put writes an object, under "deployments/shop/web" for example, which gives it its UID too.

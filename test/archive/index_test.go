@@ -13,14 +13,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyindex"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -144,7 +144,7 @@ func TestVerifyIndex(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := slices.DeleteFunc(v.BadIndexes, func(p keyindex.Problem) bool { return p.Harmless }); len(got) != bad || len(v.Faults) > 0 {
+		if got := slices.DeleteFunc(v.BadIndexes, func(p segment.IndexProblem) bool { return p.Harmless }); len(got) != bad || len(v.Faults) > 0 {
 			t.Fatalf("%s: %+v and %v, want %d bad indexes", what, got, v.Faults, bad)
 		}
 	}
@@ -169,7 +169,7 @@ func TestVerifyIndex(t *testing.T) {
 	}
 	forger := a.writer().NewIndexer(list[0].Timeline.ID, list[0].Timeline.Identity.Segment())
 	for _, s := range list[0].Cover() {
-		if err := forger.Add(t.Context(), keyindex.Part{Writer: s.Writer, First: s.First, Last: s.Last}); err != nil {
+		if err := forger.Add(t.Context(), segment.IndexPart{Writer: s.Writer, First: s.First, Last: s.Last}); err != nil {
 			t.Fatal(err)
 		}
 	}

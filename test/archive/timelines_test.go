@@ -14,17 +14,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/undelete/accident"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 const (
@@ -196,11 +196,11 @@ func TestAcrossRecoveries(t *testing.T) {
 	a.wantHistory("late", wasGood, source.Moment{}, "created restored=true:removed restored=true:none")
 
 	stretch, err := source.OpenStretch(t.Context(), a.spec(), source.AtRevision(deleted), source.Moment{}, func(s *source.Stretch) error {
-		log, err := accident.Read(t.Context(), s, s, true, s.Prefix, s.First)
+		log, err := undelete.ReadLog(t.Context(), s, s, true, s.Prefix, s.First)
 		if err != nil {
 			return err
 		}
-		choice, err := log.Choose(accident.Filter{Since: s.First})
+		choice, err := log.Choose(undelete.Filter{Since: s.First})
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/waiting"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -150,7 +149,7 @@ func TestWaitingChangesOfAKilledWriter(t *testing.T) {
 	}
 	_ = r.first.end()
 	r.scratch = killed
-	dir := filepath.Join(killed, waiting.Dir)
+	dir := filepath.Join(killed, backup.WaitingDir)
 	if err := errors.Join(os.Chmod(dir, 0o700), os.WriteFile(filepath.Join(dir, ".segment.kubectl-etcd-AAAAAAAAAA.part"), []byte("half"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
@@ -179,7 +178,7 @@ func TestWaitingChangesAreOnlyForTheirArchive(t *testing.T) {
 	if now := files(t, r.scratch); len(now) != len(left) {
 		t.Fatalf("other writers have left %v of %v", now, left)
 	}
-	dir := filepath.Join(r.scratch, waiting.Dir)
+	dir := filepath.Join(r.scratch, backup.WaitingDir)
 	if err := os.Chmod(dir, 0o777); err != nil {
 		t.Fatal(err)
 	}

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tmpfile"
 )
 
 // parts restores into out in this process, and prints the duration of each part, to show what
@@ -26,11 +26,11 @@ func (b *archiveBench) parts(ctx context.Context, out string) (err error) {
 	if err != nil {
 		return err
 	}
-	file, err := tmpfile.Create(b.dir)
+	file, err := durable.CreateTemp(b.dir)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, tmpfile.Close(file)) }()
+	defer func() { err = errors.Join(err, durable.CloseTemp(file)) }()
 	stop, err := startProfile(b.profile)
 	if err != nil {
 		return err

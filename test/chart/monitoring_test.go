@@ -79,7 +79,7 @@ func matches(pattern, text string) (found []string) {
 // its help text, because no single state of an agent has all of them.
 func exported(t *testing.T) []string {
 	t.Helper()
-	return matches(`[({]"([a-z_]+)", "[A-Z0-9]`, read(t, "../../internal/agent/daemon/metrics.go")+read(t, "../../internal/cli/backupcmd/metrics.go"))
+	return matches(`[({]"([a-z_]+)", "[A-Z0-9]`, read(t, "../../pkg/agent/daemon/metrics.go")+read(t, "../../pkg/cmd/backup/metrics.go"))
 }
 
 func TestToolOnlyRealMetricsAreUsed(t *testing.T) {

@@ -19,7 +19,7 @@ var generated = []string{"checks.md", "commands.md"}
 // budgets divides manualBudget among the pages. Before you raise one, look for what the page no longer needs.
 var budgets = map[string]int{
 	"access.md":                1400,
-	"architecture.md":          1750,
+	"architecture.md":          2050,
 	"archive-format.md":        4300,
 	"archive-reference.md":     1950,
 	"backup.md":                1050,

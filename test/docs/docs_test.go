@@ -59,7 +59,7 @@ func TestLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	links := 0
-	for _, dir := range []string{".", "charts/kubectl-etcd-agent", "internal", "test/promises", "test/release"} {
+	for _, dir := range []string{".", "charts/kubectl-etcd-agent", "test/promises", "test/release"} {
 		pages = append(pages, filepath.Join("../..", dir, "README.md"))
 	}
 	for _, page := range append(pages, "../../CONTRIBUTING.md", "../../CHANGELOG.md", "../../SECURITY.md", "../../plugins/README.md") {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
 
@@ -175,7 +174,7 @@ func TestRecoverGivesUp(t *testing.T) {
 		{"backup", "receive", "damaged on its way", 7},
 	} {
 		t.Run("the "+damage.what+" is damaged on its way", func(t *testing.T) {
-			shell(t, victim, "rm -f "+remote.Program)
+			shell(t, victim, "rm -f "+recover.Program)
 			before := controlPlaneRestarts(t)
 			got := finish(t, recoverCommand(damagingSSH(t, ssh, damage.script), args), []string{"recover", args})
 			t.Log(got.stderr)
@@ -211,7 +210,7 @@ func useSmallDisk(t *testing.T, n *cluster.Node) {
 		if err := n.Stop(ctx, cluster.Kubelet); err != nil {
 			t.Fatal(err)
 		}
-		shell(t, n, "set -e; while pkill -9 -x etcd; do sleep 0.2; done; for d in /var/lib/etcd /etc/kubernetes "+remote.Home+"; do "+script+"; done")
+		shell(t, n, "set -e; while pkill -9 -x etcd; do sleep 0.2; done; for d in /var/lib/etcd /etc/kubernetes "+recover.Home+"; do "+script+"; done")
 		if err := n.Start(ctx, cluster.Kubelet); err != nil {
 			t.Fatal(err)
 		}

@@ -14,17 +14,17 @@ type mutant struct{ name, file, is, becomes string }
 
 var mutants = []mutant{
 	{
-		"an event is dropped", "pkg/capture/group.go",
+		"an event is dropped", "pkg/backup/capture_group.go",
 		"g.open.Events = append(g.open.Events, one)",
 		"if len(g.open.Events) != 1 {\n\t\t\tg.open.Events = append(g.open.Events, one)\n\t\t}",
 	},
 	{
-		"sub revisions are swapped", "pkg/capture/group.go",
+		"sub revisions are swapped", "pkg/backup/capture_group.go",
 		"\treturn emit(change)",
 		"\tif n := len(change.Events); n > 1 {\n\t\tchange.Events[0], change.Events[n-1] = change.Events[n-1], change.Events[0]\n\t}\n\treturn emit(change)",
 	},
 	{
-		"leases are lost", "pkg/capture/notes.go",
+		"leases are lost", "pkg/backup/capture_notes.go",
 		"records = append(records, segment.Lease{ID: id, TTL: ttls[i]})",
 		"_ = ttls",
 	},

@@ -19,7 +19,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 const etcdManifest = "/etc/kubernetes/manifests/etcd.yaml"
@@ -72,8 +72,8 @@ func setUp(t *testing.T, program string) {
 	loopback.SetUint16(unix.IFF_UP)
 	must(t, unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, loopback))
 
-	put(t, remote.Program, "")
-	must(t, unix.Mount(fmt.Sprint("/proc/self/fd/", own.Fd()), remote.Program, "", unix.MS_BIND, ""))
+	put(t, recover.Program, "")
+	must(t, unix.Mount(fmt.Sprint("/proc/self/fd/", own.Fd()), recover.Program, "", unix.MS_BIND, ""))
 	put(t, "/etc/kubernetes/pki/etcd/ca.crt", "")
 	put(t, "/etc/kubernetes/pki/etcd/ca.key", "-----BEGIN KEY-----\nAAAA\n-----END KEY-----\n")
 	put(t, etcdManifest, before)
@@ -117,7 +117,7 @@ func run(t *testing.T, stdin io.Reader, args ...string) (code int, out string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	c := exec.CommandContext(ctx, remote.Program, args...)
+	c := exec.CommandContext(ctx, recover.Program, args...)
 	c.Stdin = stdin
 	text, _ := c.CombinedOutput()
 	return c.ProcessState.ExitCode(), string(text)
@@ -128,7 +128,7 @@ func begin(t *testing.T, args ...string) (c *exec.Cmd, output string) {
 	t.Helper()
 	file, err := os.CreateTemp("/run", "")
 	must(t, err)
-	c = exec.CommandContext(t.Context(), remote.Program, args...)
+	c = exec.CommandContext(t.Context(), recover.Program, args...)
 	c.Stdout, c.Stderr = file, file
 	must(t, errors.Join(c.Start(), file.Close()))
 	return c, file.Name()

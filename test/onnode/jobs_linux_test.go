@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/tune/rollout"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
 )
 
 // Requests and files are written as text here, in the form that release 55795600 has.
 const (
-	restartFile   = remote.Home + "/rollout.json"
+	restartFile   = recover.Home + "/rollout.json"
 	restartWorker = "kubectl-etcd rollout work"
 )
 

@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/remote"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // sshScript leads to this node, unless the host is called "away". It greets, as a login script may.
@@ -45,7 +45,7 @@ func TestToolStatusBySSH(t *testing.T) {
 			t.Helper()
 			code, out := run(t, nil, strings.Fields(line)...)
 			wantText(t, out, says...)
-			onDisk, _ := filepath.Glob(remote.Home + "/*")
+			onDisk, _ := filepath.Glob(recover.Home + "/*")
 			inMemory, _ := filepath.Glob("/dev/shm/*")
 			if code != want || len(onDisk) != 1 || inMemory != nil {
 				t.Errorf("%s: exit code %d, and the files %q %q:\n%s", line, code, onDisk, inMemory, out)

@@ -15,9 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/client-go/util/cert"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/keyfile"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/nodefiles"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/past/source"
+	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -108,7 +107,7 @@ func TestReleasedNodeFiles(t *testing.T) {
 // The key file alone leads to its newest archive. The other tests show that its key opens that.
 func TestReleasedKeyFile(t *testing.T) {
 	enterArchives(t, "0caee533")
-	noted := keyfile.Archives(read(t, "archive-key.txt"))
+	noted := store.KeyFileArchives(read(t, "archive-key.txt"))
 	if len(noted) != 2 {
 		t.Fatalf("the key file names %+v", noted)
 	}
@@ -116,7 +115,7 @@ func TestReleasedKeyFile(t *testing.T) {
 		t.Errorf("the store's CA is %q: %v", noted[1].CA, err)
 	}
 	id, cluster := store.ArchiveID{Name: "test", Etcd: "main"}, "00000000-0000-4000-8000-000000000001"
-	want := []keyfile.Archive{
+	want := []store.KeyFileArchive{
 		{Location: "/mnt/backups", ID: id, Cluster: cluster},
 		{Location: "https://s3.example.com/backups/etcd", ID: id, Cluster: cluster, CA: noted[1].CA},
 	}

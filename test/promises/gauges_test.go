@@ -12,7 +12,7 @@ func TestPromisedGauges(t *testing.T) {
 	t.Parallel()
 	var names []string
 	for _, p := range today(t) {
-		if p.PkgPath != module+"/internal/agent/daemon" {
+		if p.PkgPath != module+"/pkg/agent/daemon" {
 			continue
 		}
 		for _, call := range nodesOf[*ast.CallExpr](p) {

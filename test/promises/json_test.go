@@ -24,12 +24,12 @@ func TestPromisedJSON(t *testing.T) {
 			case slices.ContainsFunc(makers, func(f *ast.FuncDecl) bool { return f.Pos() < literal.Pos() && literal.End() < f.End() }):
 			case of.String() == module+"/pkg/render.Object", of.String() == module+"/pkg/render.List":
 				lines = append(lines, printed(t, p, literal)...)
-			case strings.HasPrefix(of.String(), module+"/internal/cli/maintaincmd.listing["):
+			case strings.HasPrefix(of.String(), module+"/pkg/cmd/maintain.listing["):
 				lines = append(lines, listed(t, p, fieldsOf(literal)["kind"], of.(*types.Named).TypeArgs().At(0))...)
 			}
 		}
 		for _, call := range nodesOf[*ast.CallExpr](p) {
-			if f := typeutil.StaticCallee(p.TypesInfo, call); f != nil && f.FullName() == module+"/internal/cli.ListOf" {
+			if f := typeutil.StaticCallee(p.TypesInfo, call); f != nil && f.FullName() == module+"/pkg/cmd/cli.ListOf" {
 				lines = append(lines, listed(t, p, call.Args[0], p.TypesInfo.TypeOf(call.Args[1]).Underlying().(*types.Slice).Elem())...)
 			}
 		}
@@ -40,7 +40,7 @@ func TestPromisedJSON(t *testing.T) {
 // listMakers returns those functions of a package that make a list of any kind. The kinds and types of these lists are
 // taken from where the functions are used.
 func listMakers(p *packages.Package) []*ast.FuncDecl {
-	names := []string{module + "/internal/cli.ListOf", "(" + module + "/internal/cli/maintaincmd.listing[T]).run"}
+	names := []string{module + "/pkg/cmd/cli.ListOf", "(" + module + "/pkg/cmd/maintain.listing[T]).run"}
 	return slices.DeleteFunc(nodesOf[*ast.FuncDecl](p), func(f *ast.FuncDecl) bool {
 		return !slices.Contains(names, p.TypesInfo.Defs[f.Name].(*types.Func).FullName())
 	})

@@ -8,7 +8,7 @@ import (
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/agefile"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
 )
 
@@ -26,7 +26,7 @@ func TestExportedNodeFilesAreEncryptedAsTheirNameSays(t *testing.T) {
 		t.Fatalf("without a key: exit code %d, files %v\n%s", code, left, said)
 	}
 	run(t, export+" --recipient age1"+strings.Fields(strings.SplitN(string(read(t, "archive-key.txt")), "age1", 2)[1])[0])
-	if !agefile.IsEncrypted("files.tgz.age") {
+	if !backup.IsAgeFile("files.tgz.age") {
 		t.Error("the tar is not encrypted")
 	}
 	run(t, "export --archive fork --identity archive-key.txt --node-files-out files.tgz")

@@ -30,7 +30,8 @@ func Keep(t testing.TB, file string, today []string, update bool) {
 		return
 	}
 	if !update {
-		t.Errorf("%s lacks these lines; to promise them, run: go test ./pkg/cmd ./internal/cli/*cmd ./test/promises -run Promised -update\n%s", file, strings.Join(added, "\n"))
+		t.Errorf("%s lacks these lines; to promise them, run: go test ./pkg/cmd/... ./test/promises -run Promised -update\n%s",
+			file, strings.Join(added, "\n"))
 		return
 	}
 	all := slices.Sorted(slices.Values(append(recorded, added...)))

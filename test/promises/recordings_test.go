@@ -11,10 +11,10 @@ import (
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/cluster/recording"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 )
 
 // Beside each recording is a text file with its exit code, and then lines that its replay must contain.
@@ -67,7 +67,7 @@ func TestPromisedRecordingFields(t *testing.T) {
 		}
 		return of.Kind().String()
 	}
-	walk(reflect.TypeFor[recording.Recording]())
+	walk(reflect.TypeFor[health.Recording]())
 	walk(reflect.TypeFor[command.Command]())
 	Keep(t, "testdata/recording-fields.txt", lines, *update)
 }

@@ -18,7 +18,7 @@ const module = "github.com/kubectl-etcd/kubectl-etcd"
 // cache.
 func load(root string) ([]*packages.Package, error) {
 	var patterns []string
-	for _, folder := range []string{"cmd", "pkg", "internal"} {
+	for _, folder := range []string{"cmd", "pkg"} {
 		// go test repeats a cached result unless a folder that this process has read has changed.
 		err := filepath.WalkDir(filepath.Join(root, folder), func(_ string, _ fs.DirEntry, err error) error { return err })
 		if errors.Is(err, fs.ErrNotExist) {

@@ -17,7 +17,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/archive/nodefiles"
+	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )

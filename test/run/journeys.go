@@ -45,37 +45,37 @@ func featureSteps() []step {
 		return step{name: name, about: about, suite: all, paths: strings.Fields(paths), calls: calls, inCI: only}
 	}
 	const (
-		judges   = " internal/rules/ internal/cluster/ internal/advice/ internal/etcd/ pkg/etcd/" // they decide what is wrong with etcd
-		podless  = " internal/distro/ pkg/connect/podless pkg/discover/localpodless test/e2e/tasks test/cluster/node-systemd test/cluster/systemd"
-		nodeWork = " internal/node/"
+		judges   = " pkg/health/rules pkg/health/cluster pkg/advice/ pkg/etcd/ pkg/maintain/fullness" // they decide what is wrong with etcd
+		podless  = " pkg/distro/ pkg/connect/podless pkg/discover/localpodless test/e2e/tasks test/cluster/node-systemd test/cluster/systemd"
+		nodeWork = " pkg/node/"
 	)
 	rebuild, agent := ownCluster(journeys("Rebuild")), journeys(agentCore)
 	return []step{
 		feature("rebuild", "a control plane that is lost for good, while a worker runs on", rebuild, []call{rebuild},
-			"internal/recover/rebuild/ internal/archive/nodefiles/ internal/cli/restorecmd/recover_rebuild pkg/recover/bare test/e2e/rebuild"),
+			"pkg/recover/rebuild/ pkg/node/files/ pkg/cmd/restore/recover_rebuild pkg/recover/bare test/e2e/rebuild"),
 		feature("k3s", "a user's tasks on three real k3s servers",
 			withK3s(kubeconfigTasks("K3s")), []call{withK3s(ownCluster(journeys("K3s")))},
 			"pkg/discover/k3s test/e2e/k3s test/cluster/k3s test/cluster/binaries/k3s"+podless),
 		feature("tune", "tune --apply, with a member that fails and a command that is killed",
 			ownCluster(journeys("TuneApply")), []call{ownCluster(journeys(tuneCore))},
-			"internal/tune/ internal/maintain/ internal/cli/inspectcmd/tune_apply test/e2e/tune"+nodeWork),
+			"pkg/tune/rollout/ pkg/etcd/lock/ pkg/etcd/control pkg/cmd/inspect/tune_apply test/e2e/tune"+nodeWork),
 		feature("recover", "recover on each node and by SSH, with killed processes and undo", journeys("RecoverBySSH"), []call{journeys(recoverCore)},
-			"pkg/recover/ internal/recover/ internal/cli/restorecmd/recover test/e2e/recover"+nodeWork),
+			"pkg/recover/ pkg/cmd/restore/recover test/e2e/recover"+nodeWork),
 		feature("external", "a user's tasks with etcd as a service, in kubespray's layout",
 			kubeconfigTasks("External"), []call{ownCluster(journeys("External")), ownCluster(journeys("ExternalRecover"))},
 			"test/e2e/external test/cluster/external"+podless),
 		feature("agent", "the agent's takeover", agent, []call{agent},
-			"pkg/agent/ internal/agent/ internal/cli/agentcmd/ pkg/backup/ pkg/capture/ test/e2e/agent"),
+			"pkg/agent/ pkg/cmd/agent/ pkg/backup/ test/e2e/agent"),
 		feature("undelete", "undelete, history, revert and at", journeys("UndeleteNamespace"), []call{journeys(undeleteCore)},
-			"pkg/undelete/ internal/undelete/ pkg/past/ internal/past/ pkg/registry/ internal/cli/pastcmd/ test/e2e/undelete"),
+			"pkg/undelete/ pkg/past/ pkg/registry/ pkg/cmd/past/ test/e2e/undelete"),
 		feature("maintain", "member, defrag, and a full etcd", journeys("FullNeedsOnlyAKubeconfig"), []call{journeys(maintainCore)},
-			"pkg/maintain/ internal/maintain/ internal/cli/maintaincmd/ test/e2e/member test/e2e/defrag"+judges),
+			"pkg/maintain/ pkg/cmd/maintain/ test/e2e/member test/e2e/defrag"+judges),
 		feature("restore", "restore, and the steps that it prints", journeys("RestoreInPlace"), []call{journeys(restoreCore)},
-			"pkg/restore/ pkg/snapshot/ internal/restore/ internal/cli/restorecmd/restore test/e2e/restore"),
+			"pkg/restore/ pkg/snapshot/ pkg/cmd/restore/restore test/e2e/restore"),
 		feature("access", "the relay, the helper, and who is trusted", journeys("RelayServesWithoutACertificate"), []call{journeys(accessCore)},
 			"pkg/connect/ pkg/discover/ pkg/relay/ pkg/tunnel/ test/e2e/relay test/e2e/helper"),
 		feature("health", "health on a healthy and a damaged cluster", journeys("HealthWithOneMemberDown"), []call{alone(journeys(healthCore))},
-			"pkg/health/ internal/facts/ internal/distro/ internal/cli/inspectcmd/health test/e2e/health"+judges),
+			"pkg/health/ pkg/distro/ pkg/cmd/inspect/health test/e2e/health"+judges),
 	}
 }
 

@@ -76,11 +76,11 @@ func TestWhatCIRuns(t *testing.T) {
 		"pkg/recover/plan_test.go":                 raced,
 		"test/e2e/recover_test.go":                 plain + " recover",
 		"test/cluster/k3s.go":                      plain + " k3s",
-		"internal/node/host.go":                    raced + " tune recover",
-		"internal/agent/daemon/daemon.go":          raced + " agent",
-		"internal/rules/down.go":                   plain + " maintain health",
+		"pkg/node/host.go":                         raced + " tune recover",
+		"pkg/agent/daemon/daemon.go":               raced + " agent",
+		"pkg/health/rules_down.go":                 raced + " maintain health",
 		"pkg/etcd/verdict.go":                      raced + " maintain health",
-		"internal/distro/rows.go":                  plain + " k3s external health",
+		"pkg/distro/rows.go":                       plain + " k3s external health",
 		"test/cluster/k3s.go pkg/health/health.go": raced + " k3s health",
 		"test/older/etcd_test.go":                  plain,
 	} {
@@ -114,18 +114,18 @@ func TestWhatTheRaceDetectorWatches(t *testing.T) {
 		"pkg/pure/starts/a.go":   "func f() { go f() }",
 		"pkg/pure/starts/b.go":   "var c chan int",
 		"pkg/recover/a.go":       `import "sync/atomic"`,
-		"internal/locks/a.go":    `import "sync"`,
-		"internal/group/a.go":    `import "golang.org/x/sync/errgroup"`,
-		"internal/maps/a.go":     `import "` + module + `internal/base/parallel"`,
-		"internal/timer/a.go":    "var t = time.AfterFunc(0, f)",
+		"pkg/locks/a.go":         `import "sync"`,
+		"pkg/group/a.go":         `import "golang.org/x/sync/errgroup"`,
+		"pkg/maps/a.go":          `import "` + module + `pkg/parallel"`,
+		"pkg/timer/a.go":         "var t = time.AfterFunc(0, f)",
 	} {
 		tree[file] = &fstest.MapFile{Data: []byte("package p\n" + code)}
 	}
 	for files, want := range map[string]string{
-		"pkg/pure/a.go pkg/pure/a_test.go internal/locks/README.md pkg/gone/a.go": "",
-		"pkg/pure/starts/b_test.go internal/locks/deleted.go":                     "[./internal/locks ./pkg/pure/starts]",
+		"pkg/pure/a.go pkg/pure/a_test.go pkg/locks/README.md pkg/gone/a.go": "",
+		"pkg/pure/starts/b_test.go pkg/locks/deleted.go":                     "[./pkg/locks ./pkg/pure/starts]",
 		"pkg/recover/a.go": "[./pkg/recover]",
-		"":                 "[./pkg/recover][./internal/group ./internal/locks ./internal/maps ./internal/timer ./pkg/pure/starts]",
+		"":                 "[./pkg/recover][./pkg/group ./pkg/locks ./pkg/maps ./pkg/pure/starts ./pkg/timer]",
 	} {
 		calls, err := racesOf(tree, change{files: strings.Fields(files), everything: files == ""})
 		got := ""
@@ -219,7 +219,7 @@ func TestEveryJourneyRunsOnce(t *testing.T) {
 
 func TestEveryToolTestRuns(t *testing.T) {
 	var want []string
-	for _, tree := range []string{"cmd", "internal", "pkg", "test"} {
+	for _, tree := range []string{"cmd", "pkg", "test"} {
 		err := fs.WalkDir(os.DirFS("../.."), tree, func(dir string, entry fs.DirEntry, err error) error {
 			isTool := func(test string) bool { return strings.HasPrefix(test, "TestTool") }
 			if err == nil && entry.IsDir() && slices.ContainsFunc(testsIn(t, "../../"+dir+"/*_test.go"), isTool) {
@@ -237,8 +237,8 @@ func TestEveryToolTestRuns(t *testing.T) {
 }
 
 func TestRecoverRunsApart(t *testing.T) {
-	calls := recoverApart(call{dir: "../..", packages: []string{"./pkg/recover/..."}})
-	for i, want := range []string{module + "pkg/recover/remote", "./pkg/recover"} {
+	calls := recoverApart(call{dir: "../..", packages: []string{"./pkg/recover", "./pkg/recover/rebuild"}})
+	for i, want := range []string{module + "pkg/recover/rebuild", "./pkg/recover"} {
 		if got, err := calls[i].selected(); err != nil || !slices.Equal(got, []string{want}) {
 			t.Errorf("call %d runs %q, want %s: %v", i, got, want, err)
 		}

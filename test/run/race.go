@@ -26,7 +26,7 @@ func raceCall(packages ...string) call {
 // racesOf returns the calls that watch the changed packages of the product, if they have concurrency of their own.
 func racesOf(source fs.FS, c change) ([]call, error) {
 	var packages []string
-	for _, tree := range []string{"cmd", "internal", "pkg"} {
+	for _, tree := range []string{"cmd", "pkg"} {
 		err := fs.WalkDir(source, tree, func(file string, entry fs.DirEntry, err error) error {
 			switch {
 			case err != nil:
@@ -78,12 +78,12 @@ func isConcurrent(source fs.FS, file string) (bool, error) {
 		case *ast.GoStmt, *ast.ChanType:
 			return true, nil
 		case *ast.SelectorExpr:
-			if node.Sel.Name == "AfterFunc" || node.Sel.Name == "Each" { // of time or context, and of internal/node
+			if node.Sel.Name == "AfterFunc" || node.Sel.Name == "Each" { // of time or context, and of pkg/node
 				return true, nil
 			}
 		case *ast.ImportSpec:
 			name := strings.Trim(node.Path.Value, `"`)
-			if slices.Contains(strings.Split(name, "/"), "sync") || slices.Contains([]string{"pipeline", "parallel"}, path.Base(name)) {
+			if slices.Contains(strings.Split(name, "/"), "sync") || path.Base(name) == "parallel" {
 				return true, nil
 			}
 		}

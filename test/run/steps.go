@@ -15,7 +15,7 @@ func packageSteps() []step {
 			flags: []string{"-p=3", "-parallel=8"}, packages: []string{"./..."}, cached: true,
 		})},
 		{name: "race", about: "the product's packages with the race detector", inCI: racesOf, calls: recoverApart(
-			raceCall("./cmd/...", "./internal/...", "./pkg/..."),
+			raceCall("./cmd/...", "./pkg/..."),
 		)},
 		{name: "tools", about: "the tests that need helm, kubectl, Prometheus, a storage server or root", calls: []call{
 			{flags: []string{"-tags=tools", "-parallel=8", "-run=^TestTool"}, packages: toolPackages(), cluster: true, servers: true},
@@ -42,7 +42,7 @@ func recoverApart(c call) []call {
 // toolPackages are the packages that have tests with the tag tools.
 func toolPackages() []string {
 	return []string{
-		"./internal/node", "./pkg/maintain", "./pkg/past/serve", "./pkg/recover", "./pkg/recover/remote", "./pkg/restore", "./pkg/store", "./pkg/store/gcs",
+		"./pkg/maintain", "./pkg/node", "./pkg/past/serve", "./pkg/recover", "./pkg/restore", "./pkg/store", "./pkg/store/gcs",
 		"./test/archive", "./test/chart", "./test/docs", "./test/newcode", "./test/onnode", "./test/prometheus", "./test/run", "./test/s3",
 	}
 }
@@ -66,10 +66,10 @@ func releaseSteps() []step {
 			only("^TestSweep(InFull|WithoutAnswers|OfEtcdctl)$", tagged("slow", "./pkg/cmd")),
 			call{flags: []string{"-tags=slow", "-short"}, packages: []string{"./test/sweep"}, cluster: true}),
 		rare("versions", "every version of etcd",
-			tagged("e2e", "./test/e2e/versions"), only("^TestEveryVersionRejects$", tagged("e2e", "./internal/tune/rollout"))),
+			tagged("e2e", "./test/e2e/versions"), only("^TestEveryVersionRejects$", tagged("e2e", "./pkg/tune/rollout"))),
 		rare("stores", "the store's contract on MinIO, SeaweedFS and Ceph, and a month in a locked bucket",
 			only("^TestContractOf(MinIO|SeaweedFS|Ceph)$", tagged("stores", "./pkg/store")),
-			only("^TestMonthInALockedBucket$", tagged("stores", "./internal/agent/daemon"))),
+			only("^TestMonthInALockedBucket$", tagged("stores", "./pkg/agent/daemon"))),
 		rare("older", "undelete, history, diff and at on older versions of Kubernetes and etcd", tagged("older", "./test/older")),
 		rare("released", "the released programs read and prune today's archive", tagged("older", "./test/released")),
 		rare("upgrade", "a kubeadm upgrade of three nodes is rolled back", tagged("older", "./test/upgrade")),

@@ -19,12 +19,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/wait"
-	"github.com/kubectl-etcd/kubectl-etcd/internal/maintain/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -108,7 +107,7 @@ func ArchivedAccident(w *World) {
 	following.Go(func() { w.Run(ctx, backUp+" --follow --keep-all --flush 1s") })
 	await := func(done func() bool) {
 		for !done() {
-			must(w.T, wait.Sleep(ctx, 200*time.Millisecond))
+			must(w.T, deadline.Sleep(ctx, 200*time.Millisecond))
 		}
 	}
 	stored := func(part string) bool { return strings.Contains(strings.Join(filesIn(w.Bucket), " "), part) }

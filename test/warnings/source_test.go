@@ -35,32 +35,27 @@ func (f found) key() string { return f.pkg + ": " + f.text }
 var (
 	constructors = map[string]form{"warning.Advisory": advisory, "warning.AdvisoryLine": advisory, "warning.Shortfall": shortfall}
 	// printers are the files that put the label before a typed warning.
-	printers = []string{"internal/base/warning/warning.go", "internal/cli/warn.go", "internal/cli/views/views.go"}
+	printers = []string{"pkg/warning/warning.go", "pkg/cmd/cli/warn.go", "pkg/cmd/cli/views.go"}
 	hasWords = regexp.MustCompile(`[a-z]{3}`)
 )
 
 // readPackages parses the product's source, by folder.
 func readPackages(files *token.FileSet, root fs.FS) (map[string][]*ast.File, error) {
 	packages := map[string][]*ast.File{}
-	for _, top := range []string{"pkg", "internal"} {
-		err := fs.WalkDir(root, top, func(name string, _ fs.DirEntry, err error) error {
-			ofTests := strings.HasSuffix(name, "_test.go") || strings.Contains(name, "test/") || strings.Contains(name, "testdata/")
-			if err != nil || ofTests || path.Ext(name) != ".go" {
-				return err
-			}
-			source, err := fs.ReadFile(root, name)
-			if err != nil {
-				return err
-			}
-			file, err := parser.ParseFile(files, name, source, parser.SkipObjectResolution)
-			packages[path.Dir(name)] = append(packages[path.Dir(name)], file)
+	err := fs.WalkDir(root, "pkg", func(name string, _ fs.DirEntry, err error) error {
+		ofTests := strings.HasSuffix(name, "_test.go") || strings.Contains(name, "test/") || strings.Contains(name, "testdata/")
+		if err != nil || ofTests || path.Ext(name) != ".go" {
 			return err
-		})
-		if err != nil {
-			return nil, err
 		}
-	}
-	return packages, nil
+		source, err := fs.ReadFile(root, name)
+		if err != nil {
+			return err
+		}
+		file, err := parser.ParseFile(files, name, source, parser.SkipObjectResolution)
+		packages[path.Dir(name)] = append(packages[path.Dir(name)], file)
+		return err
+	})
+	return packages, err
 }
 
 // findAll returns every warning in the source below root.

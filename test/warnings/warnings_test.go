@@ -39,7 +39,7 @@ func check(all []found, listed map[string]string) (faults []string) {
 		reason, at := listed[w.key()], w.position.String()+": "
 		switch {
 		case w.form == untyped:
-			faults = append(faults, at+"give this a type of internal/base/warning: "+w.text)
+			faults = append(faults, at+"give this a type of pkg/warning: "+w.text)
 		case w.form == shortfall && reason != "shortfall":
 			faults = append(faults, at+"list this as a shortfall: "+w.text)
 		case w.form != shortfall && reasons[reason] == "":
@@ -110,7 +110,7 @@ func TestCheck(t *testing.T) {
 		strings.Replace(known, "Advisory", "Shortfall", 1):                               "list this as a shortfall",
 		`func f() { warning.Advisory("it is slow") }`:                                    "no longer has pkg/a: a file",
 	} {
-		all, err := findAll(fstest.MapFS{"pkg/a/a.go": {Data: []byte("package a; " + source)}, "internal/README.md": {}})
+		all, err := findAll(fstest.MapFS{"pkg/a/a.go": {Data: []byte("package a; " + source)}})
 		faults := strings.Join(check(all, listed), "\n")
 		if err != nil || !strings.Contains(faults, want) || (want == "") != (faults == "") {
 			t.Errorf("%s:\ngot %q, %v; want %q", source, faults, err, want)

@@ -36,7 +36,7 @@ var longEnough = []string{
 }
 
 // formats are the sources whose errors give the numbers of a damaged file, for its format's reference.
-var formats = regexp.MustCompile(`^(pkg/segment/|pkg/snapshot/boltfile|pkg/restore/(trim|build)\.go|internal/archive/keyindex/|internal/node/staticpod/)`)
+var formats = regexp.MustCompile(`^(pkg/segment/|pkg/snapshot/boltfile|pkg/restore/(trim|build)\.go|pkg/segment/index|pkg/discover/staticpod)`)
 
 // fault returns what is wrong with a line of source, or "".
 func fault(line string) string {
@@ -78,21 +78,19 @@ func TestFault(t *testing.T) {
 
 func TestNumbersInMessages(t *testing.T) {
 	root := os.DirFS("../..")
-	for _, dir := range []string{"pkg", "internal"} {
-		err := fs.WalkDir(root, dir, func(path string, _ fs.DirEntry, err error) error {
-			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "test/") || formats.MatchString(path) {
-				return err
-			}
-			source, err := fs.ReadFile(root, path)
-			for i, line := range strings.Split(string(source), "\n") {
-				if why := fault(line); why != "" {
-					t.Errorf("%s:%d: %s\n%s", path, i+1, why, strings.TrimSpace(line))
-				}
-			}
+	err := fs.WalkDir(root, "pkg", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "test/") || formats.MatchString(path) {
 			return err
-		})
-		if err != nil {
-			t.Fatal(err)
 		}
+		source, err := fs.ReadFile(root, path)
+		for i, line := range strings.Split(string(source), "\n") {
+			if why := fault(line); why != "" {
+				t.Errorf("%s:%d: %s\n%s", path, i+1, why, strings.TrimSpace(line))
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/serve"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	archives "github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // TestMain is a server in a process of its own, if a test wants one: to kill it, or to measure it.
@@ -44,7 +44,7 @@ func beServer(ctx context.Context, location string) error {
 	case strings.HasSuffix(location, ".db"):
 		source, err = past.OpenSnapshot(ctx, location)
 	default:
-		var archive *archives.Archive
+		var archive *store.Archive
 		if archive, err = archiveIn(ctx, location); err == nil {
 			source, err = openArchive(ctx, archive, restore.When{Latest: true})
 		}

@@ -33,7 +33,7 @@ func (c *counting) GetMany(ctx context.Context, wanted []past.Version) ([]*past.
 func TestStoredVersionsAreFoundInTwoRequests(t *testing.T) {
 	t.Parallel()
 	server := etcdtest.StartServer(t)
-	store(t, server, &autoscalingv1.HorizontalPodAutoscaler{
+	testStore(t, server, &autoscalingv1.HorizontalPodAutoscaler{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "autoscaling/v1", Kind: "HorizontalPodAutoscaler"},
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"},
 	})

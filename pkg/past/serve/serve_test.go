@@ -43,7 +43,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
-	archives "github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -69,7 +69,7 @@ func start(t *testing.T) (*serve.Server, *etcdtest.Server) {
 func fill(t *testing.T, server *etcdtest.Server, objects []runtime.Object) int64 {
 	t.Helper()
 	for _, o := range objects {
-		store(t, server, o)
+		testStore(t, server, o)
 	}
 	revision := server.Revision(t)
 	server.Delete(t, "/registry/pods/shop/web-1")
@@ -82,7 +82,7 @@ func startArchived(t *testing.T) *serve.Server {
 	t.Helper()
 	server, all := etcdtest.StartServer(t), objects(t, "objects.yaml", "custom.yaml")
 	for _, o := range all[:len(all)/2] {
-		store(t, server, o)
+		testStore(t, server, o)
 	}
 	archive, err := archiveIn(t.Context(), t.TempDir())
 	if err != nil {
@@ -128,7 +128,7 @@ func startArchived(t *testing.T) *serve.Server {
 }
 
 // openArchive reads a moment of the only timeline.
-func openArchive(ctx context.Context, archive *archives.Archive, when restore.When) (*past.Records, error) {
+func openArchive(ctx context.Context, archive *store.Archive, when restore.When) (*past.Records, error) {
 	timelines, err := archive.Timelines(ctx)
 	if err != nil {
 		return nil, err
@@ -145,12 +145,12 @@ func openArchive(ctx context.Context, archive *archives.Archive, when restore.Wh
 }
 
 // archiveIn is an archive that is not encrypted.
-func archiveIn(ctx context.Context, dir string) (*archives.Archive, error) {
-	bucket, err := archives.OpenBucket(ctx, dir, true)
+func archiveIn(ctx context.Context, dir string) (*store.Archive, error) {
+	bucket, err := store.OpenBucket(ctx, dir, true)
 	if err != nil {
 		return nil, err
 	}
-	return archives.NewArchive(bucket, archives.ArchiveID{Name: "test", Etcd: "main"}, archives.Keys{})
+	return store.NewArchive(bucket, store.ArchiveID{Name: "test", Etcd: "main"}, store.Keys{})
 }
 
 func open(t *testing.T, server *etcdtest.Server) *etcd.Client {
@@ -210,7 +210,7 @@ func objects(t *testing.T, files ...string) (objects []runtime.Object) {
 	return objects
 }
 
-func store(t *testing.T, server *etcdtest.Server, o runtime.Object) {
+func testStore(t *testing.T, server *etcdtest.Server, o runtime.Object) {
 	t.Helper()
 	server.Put(t, keyOf(t, o), string(registrytest.Stored(t, o)))
 }

@@ -17,8 +17,8 @@ import (
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/kubectl-etcd/kubectl-etcd/internal/base/clock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // machineEnv has a machine in JSON, and makes the test's binary the program.
@@ -65,7 +65,7 @@ func (m machine) run() int {
 			}
 		}
 	}()
-	ctx, stop := signal.NotifyContext(clock.Shift(context.Background(), m.Offset), syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(deadline.ShiftClock(context.Background(), m.Offset), syscall.SIGTERM)
 	defer stop()
 	return cmd.Main(ctx, os.Args[1:], genericiooptions.IOStreams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr})
 }

@@ -194,9 +194,9 @@ func TestDrillsUseNoPackageOfTheProduct(t *testing.T) {
 		t.Fatal("the source is not found")
 	}
 	judgesNothing := map[string]bool{
-		"../backups/program_test.go pkg/cmd":             true, // it is the program's main, with a clock that the drill sets
-		"../backups/program_test.go internal/base/clock": true,
-		"../backups/site_test.go pkg/etcd/etcdtest":      true, // it starts etcd
+		"../backups/program_test.go pkg/cmd":        true, // it is the program's main, with a clock that the drill sets
+		"../backups/program_test.go pkg/deadline":   true,
+		"../backups/site_test.go pkg/etcd/etcdtest": true, // it starts etcd
 	}
 	for _, name := range append(top, below...) {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ImportsOnly)

@@ -1,7 +1,0 @@
-// Package kubeflags names the flags of kubectl that a printed command repeats.
-package kubeflags
-
-// Login returns those that say as whom, and through which proxy, the user talks to the cluster. None has a secret.
-func Login() []string {
-	return []string{"--as", "--as-group", "--as-uid", "--as-user-extra", "--proxy-url", "--user"}
-}

@@ -1,2 +1,0 @@
-// Package inspectcmd has the commands that look at a running etcd: status, health and tune.
-package inspectcmd

@@ -1,2 +1,0 @@
-// Package maintaincmd has the commands that change a running etcd: defrag, compact, alarm and member.
-package maintaincmd

@@ -1,2 +1,0 @@
-// Package pastcmd has the commands for earlier states of objects: at, history, diff, revert and undelete.
-package pastcmd

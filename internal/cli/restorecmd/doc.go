@@ -1,2 +1,0 @@
-// Package restorecmd has the commands that bring back a whole etcd: restore, recover and export.
-package restorecmd

@@ -1,2 +1,0 @@
-// Package views shows what several groups of commands show.
-package views

@@ -1,5 +1,0 @@
-//go:build !linux
-
-package nodestate
-
-func readDisk(string) *Disk { return nil }

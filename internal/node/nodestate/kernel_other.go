@@ -1,5 +1,0 @@
-//go:build !linux
-
-package nodestate
-
-func (*State) readKernel() (k Kernel) { return k }

@@ -1,5 +1,0 @@
-//go:build !linux
-
-package nodestate
-
-func waitsForDisk(int) bool { return false }

@@ -1,0 +1,307 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	backupcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+const agentExample = `  # Back up continuously into a bucket, with the keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  kubectl etcd agent install s3://bucket/etcd
+
+  # Who writes, how far is the backup, and when was it proven?
+  kubectl etcd agent status`
+
+const agentLong = `The agent backs up etcd from inside the cluster: a full backup every 30 minutes, and each change
+within 10 seconds. On kubeadm's clusters it also stores the nodes' keys and manifests, with which
+the cluster can be rebuilt.
+
+Each control plane node has an agent. One of them writes, and another takes over if it stops. They
+have no permissions in Kubernetes, and know only the public key of the archive.`
+
+const agentName = "kubectl-etcd-agent"
+
+// agentOptions describe an agent, for "kubectl etcd agent install" and "manifest".
+type agentOptions struct {
+	backupcmd.Options
+	agentDefrag
+	image, name, space, envFrom, signFrom string
+	serviceAccount, node                  string
+	port                                  int
+	proveEvery                            time.Duration
+	force                                 bool
+	files                                 agentFiles
+	dropped                               []string // recipients
+	flags                                 *pflag.FlagSet
+
+	place        store.Location
+	installedUID string // the --cluster-uid of the installed agents
+}
+
+// NewAgentCommand builds "kubectl etcd agent".
+func NewAgentCommand(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use: "agent", Short: "Back up continuously from inside the cluster", Long: agentLong, Example: agentExample,
+		Args: cli.OnlyCommands, RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.AddCommand(newAgentInstallCommand(s), newAgentStatusCommand(s), newAgentUninstallCommand(s), newAgentManifestCommand(s), newAgentRunCommand(s))
+	return c
+}
+
+func newAgentOptions(s *cli.Session) agentOptions {
+	return agentOptions{Options: backupcmd.Options{Target: cli.NewTarget(s), AbortAtQuota: "90%", Now: time.Now}}
+}
+
+// addAgentFlags adds the flags that install and manifest share, besides those of the backup.
+func (o *agentOptions) addAgentFlags(flags *pflag.FlagSet) {
+	o.flags = flags
+	o.addAgentName(flags)
+	flags.StringArrayVar(&o.dropped, "drop-recipient", nil, "stop encrypting for this public `KEY`, or file of keys; it still opens the earlier backups")
+	flags.StringVar(&o.envFrom, "env-from", "", "`SECRET` with the object store's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	flags.StringVar(&o.serviceAccount, "service-account", "", "`NAME` of a service account whose workload identity may use the object store")
+	flags.StringVar(&o.signFrom, "sign-key-from", "", "`SECRET` with your own key to sign backups with, in its field sign-key")
+	flags.StringVar(&o.node, "node", "", "run the agent only on this control plane `NODE`")
+	addDaemonFlags(flags, &o.port, &o.proveEvery)
+	o.files.addFlags(flags)
+}
+
+func (o *agentOptions) addAgentName(flags *pflag.FlagSet) {
+	flags.StringVar(&o.name, "agent-name", agentName, "`NAME` of the agents' DaemonSet")
+	flags.StringVar(&o.space, "agent-namespace", "kube-system", "`NAMESPACE` of the agents")
+}
+
+// addDaemonFlags adds the flags that only a running agent has.
+func addDaemonFlags(flags *pflag.FlagSet, port *int, proveEvery *time.Duration) {
+	flags.IntVar(port, "agent-port", agent.DefaultPort, "`PORT` on each node's loopback address at which its agent answers")
+	flags.DurationVar(proveEvery, "prove-every", 24*time.Hour, "`TIME` between the proofs that the backup can be restored; 0 for none")
+}
+
+// checkDaemonFlags checks the values of addDaemonFlags.
+func checkDaemonFlags(port int, proveEvery time.Duration) error {
+	switch {
+	case port < 1 || port > 65535:
+		return cli.AgainWithout(cli.Usagef("--agent-port %d is not a port: use 1 to 65535, or leave it out", port), "--agent-port", "--yes")
+	case proveEvery != 0 && proveEvery < backupcmd.MinEvery:
+		return cli.Usagef("--prove-every %s is too short, because a proof reads the whole database: use at least %s, or 0 for none", proveEvery, backupcmd.MinEvery).Hint(
+			"run this: %s", rerun.Set("--prove-every", rerun.Duration))
+	}
+	return nil
+}
+
+// completeAgent checks the flags for the backup.
+func (o *agentOptions) completeAgent() (err error) {
+	if o.Take(o.Getenv); o.Location == "" {
+		return cli.Usagef("--archive is missing: say where to store the backups").Hint("run this: %s", rerun.Set("--archive", rerun.Location))
+	}
+	if o.place, err = store.ParseLocation(o.Location); err != nil {
+		return err
+	}
+	if folder := o.place.Folder(); folder != "" && (!path.IsAbs(folder) || path.Clean(folder) == "/") {
+		return cli.Usagef("%s is a folder on the nodes: use an absolute path below /, such as /mnt/backups", folder).Hint(
+			"run this: %s", rerun.Set("--archive", rerun.Location).Without(o.Location))
+	}
+	if _, err := metricsPort(o.Metrics); err != nil {
+		return err
+	}
+	if err := o.CompleteSchedule(); err != nil {
+		return err
+	}
+	if err := o.files.check(); err != nil {
+		return err
+	}
+	return checkDaemonFlags(o.port, o.proveEvery)
+}
+
+// metricsPort returns the port of --metrics, or 0 without that flag.
+func metricsPort(address string) (int, error) {
+	if address == "" {
+		return 0, nil
+	}
+	_, text, _ := net.SplitHostPort(address) // then text is empty
+	port, err := strconv.ParseUint(text, 10, 16)
+	if err != nil || port == 0 {
+		return 0, cli.Usagef("--metrics %q is not an address with a port, such as :9979", address).Hint("run this: %s", rerun.Set("--metrics", rerun.Address))
+	}
+	return int(port), nil
+}
+
+// options returns the description of the agents of a cluster.
+func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k *connect.Kubernetes) (agent.Options, store.ArchiveID, error) {
+	id, uid, err := o.ArchiveIdentity(ctx, cluster.Name, k)
+	if err != nil {
+		return agent.Options{}, id, err
+	}
+	if err := id.Validate(); err != nil {
+		return agent.Options{}, id, cli.BadArchiveName(err)
+	}
+	if nodes := collect.AgentsEtcd(cluster).Nodes; o.node != "" && len(nodes) > 0 && !slices.Contains(nodes, o.node) {
+		return agent.Options{}, id, cli.Usagef("--node %s has no %s", o.node, neighbour(cluster, "etcd "+cluster.Name)).Hint(
+			"choose one of %s: %s", strings.Join(nodes, ", "), rerun.Set("--node", rerun.Node))
+	}
+	files, _ := agent.SharedCertificate(cluster, o.node)
+	if files == nil {
+		return agent.Options{}, id, cli.WithHint(fmt.Errorf("no client certificate of etcd %s is known on its nodes", cluster.Name),
+			"run the backup elsewhere: %s", command.New(command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h",
+				"--endpoints", "URL,URL", "--cacert", "FILE", "--cert", "FILE", "--key", "FILE"))
+	}
+	ca, err := source.ReadCA(o.CAFile)
+	if err != nil {
+		return agent.Options{}, id, err
+	}
+	if err := o.checkOwnSignKey(); err != nil {
+		return agent.Options{}, id, err
+	}
+	metrics, _ := metricsPort(o.Metrics) // checked before
+	return agent.Options{
+		Namespace: o.space, Name: o.name, Image: o.image, EnvFrom: o.envFrom, SignKey: o.signFrom, ServiceAccount: o.serviceAccount,
+		CA: files.CA, Cert: files.Cert, Key: files.Key, Folder: o.place.Folder(), Node: o.node, Nodes: o.readNodes(ctx, cluster, k),
+		Port: o.port, MetricsPort: metrics, StoreCA: agent.Certificates(ca), NodeFiles: o.files.mounts,
+		Args: o.args(cluster, id.Name, id.Etcd, cmp.Or(uid, o.installedUID)),
+	}, id, nil
+}
+
+// agentsCluster returns the one etcd that the flags name, and shows what could not be read: a member that was not
+// found would get no agent.
+func agentsCluster(ctx context.Context, t *cli.Target) (discover.Cluster, *connect.Kubernetes, error) {
+	k, err := find(ctx, t)
+	if err != nil {
+		return discover.Cluster{}, nil, err
+	}
+	cluster, err := k.One()
+	if err != nil {
+		return discover.Cluster{}, nil, err
+	}
+	for _, note := range k.Notes {
+		t.Noticef("note: %s", note)
+	}
+	return cluster, k, nil
+}
+
+// find is Target.Find, with the distribution's own way for those on which the agent can't run.
+func find(ctx context.Context, t *cli.Target) (*connect.Kubernetes, error) {
+	k, err := t.Find(ctx)
+	if absent, ok := errors.AsType[*discover.NotFoundError](err); ok {
+		if instead := distro.Of(absent.Distro).InsteadOfAgent(); !instead.IsZero() {
+			return nil, &discover.NotFoundError{Reason: absent.Reason + ", and the agent can't run there", Instead: instead}
+		}
+	}
+	return k, err
+}
+
+// neighbour returns what a node must run to get an agent. name is how the sentence calls the etcd.
+func neighbour(c discover.Cluster, name string) string {
+	if distro.Of(c.Distro).Plain() {
+		return "API server that uses " + name
+	}
+	return "member of " + name
+}
+
+// usualPort returns the port of an etcd's agents. status --on-node relies on the main one's.
+func usualPort(c discover.Cluster) int {
+	if c.Name == "main" {
+		return agent.DefaultPort
+	}
+	return agent.DefaultPort - 1
+}
+
+// args returns the arguments of the backup, which runs without Kubernetes.
+func (o *agentOptions) args(c discover.Cluster, name, etcdName, uid string) []string {
+	_, place := agent.StoreProfile(o.place) // a pod has none
+	args := []string{"--endpoints", endpointsOf(c), "--archive", place.Text(), "--archive-name", name, "--archive-etcd", etcdName}
+	if uid != "" {
+		args = append(args, "--cluster-uid", uid)
+	}
+	args = append(args, "--every", shortDuration(o.Every), "--flush", shortDuration(o.Flush), "--prove-every", shortDuration(o.proveEvery),
+		"--spool-max", o.SpoolMax, "--rate", o.Rate)
+	for _, key := range keysOf(o.Recipients) {
+		args = append(args, "--recipient", key)
+	}
+	if o.NoEncryption {
+		args = append(args, "--no-encryption")
+	}
+	if o.Metrics != "" {
+		args = append(args, "--metrics", o.Metrics)
+	}
+	return slices.Concat(args, o.Keep.Args(), o.files.args())
+}
+
+// shortDuration writes a duration without its zero parts: 30m, and not 30m0s.
+func shortDuration(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}
+
+// endpointsOf returns the URLs at which an agent's pod reaches etcd.
+func endpointsOf(c discover.Cluster) string {
+	if distro.Of(c.Distro).Plain() {
+		return agent.ClientURLs(c.Pods)
+	}
+	urls, _ := agent.MemberEndpoints(c.Pods)
+	return urls
+}
+
+// readNodes returns the nodes for the pods, and says where a later change of the members needs new pods.
+func (o *agentOptions) readNodes(ctx context.Context, c discover.Cluster, k *connect.Kubernetes) agent.Placement {
+	ctx, cancel := context.WithTimeout(ctx, connect.APITimeout)
+	defer cancel()
+	nodes, err := agent.ReadPlacement(ctx, k.Client.CoreV1(), c)
+	if err != nil {
+		o.Warn(warning.Advisory("it is not known whether a control plane node must be left out, or gets replaced at an upgrade: %s", collect.WhyNot("nodes", err)))
+	}
+	files, unlike := agent.SharedCertificate(c, o.node)
+	if len(unlike) > 0 {
+		o.Warn(warning.Advisory("all agents use the certificate %s, so the nodes that have it elsewhere are left out: %s", files.Cert, strings.Join(unlike, ", ")))
+	}
+	plain := distro.Of(c.Distro).Plain()
+	switch others := slices.DeleteFunc(slices.Clone(nodes.Except), func(node string) bool { return slices.Contains(unlike, node) }); {
+	case len(others) == 0 || o.node != "":
+	case plain:
+		o.NoticeWrapped("note: control plane nodes without an API server are left out: %s. Run this again if one gets an API server", strings.Join(others, ", "))
+	default:
+		o.NoticeWrapped("note: control plane nodes without a member of etcd are left out: %s. Run this again if one gets a member", strings.Join(others, ", "))
+	}
+	for _, pod := range agent.Hosts(c) {
+		if lacksRole(c, pod) && o.node == "" {
+			o.NoticeWrapped("note: %s is left out, because it has none of the roles control-plane, master and etcd", pod.Node)
+		}
+	}
+	if _, own := agent.MemberEndpoints(c.Pods); !own && !plain {
+		o.NoticeWrapped("note: the members have no loopback address in common, so the pods get each member's address. Run this again if one changes")
+	}
+	return nodes
+}
+
+// lacksRole reports whether a member's node is not labelled as a control plane node, although another member's is.
+func lacksRole(c discover.Cluster, pod discover.Pod) bool {
+	files, _ := agent.SharedCertificate(c, "")
+	return pod.Name != "" && pod.NodeFiles == nil && pod.NodeReady && files != nil
+}

@@ -1,0 +1,163 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"sync"
+
+	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	backupcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+// agentSite is a cluster in which an agent is installed or removed.
+type agentSite struct {
+	agent.Installer
+	k         *connect.Kubernetes
+	cluster   discover.Cluster
+	installed agent.Installed
+	lastNode  string // of a single agent that is installed
+	freePort  int    // one that no other agent has
+	shells    cli.PodShells
+	nodes     agent.Placement
+	warnings  []warning.Warning // for the plan
+}
+
+// withApps adds the API group of DaemonSets to a client.
+type withApps struct {
+	connect.Client
+	apps appsclient.AppsV1Interface
+}
+
+func (c withApps) AppsV1() appsclient.AppsV1Interface { return c.apps }
+
+// completeInCluster is complete for commands that need Kubernetes.
+func completeInCluster(t *cli.Target) error {
+	if len(t.Endpoints) > 0 || t.OnNode {
+		return cli.AgainWithout(cli.Usagef("the agent is managed through Kubernetes: leave out --endpoints and --on-node"), "--endpoints", "--on-node", "--yes")
+	}
+	return t.Complete(nil)
+}
+
+// openSite finds the etcd that the flags name, and its agent. Unless the flags name the agent, it is the installed one.
+func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*agentSite, error) {
+	cluster, k, err := agentsCluster(ctx, &o.Target)
+	if err != nil {
+		return nil, err
+	}
+	site, e := o.newSite(cluster, k), collect.AgentsEtcd(cluster)
+	bounded, cancel := context.WithTimeout(ctx, connect.APITimeout)
+	defer cancel()
+	pods, err := e.Pods(bounded, k.Client.CoreV1())
+	if err != nil && !apierrors.IsForbidden(err) { // the rights for one namespace are enough
+		return nil, err
+	}
+	if err := o.nameAgent(flags, cluster.Name, e.Own(pods)); err != nil {
+		return nil, err
+	}
+	site.installed, err = site.Find(ctx, o.space, o.name)
+	if err != nil && !errors.Is(err, agent.ErrHelm) {
+		return nil, err
+	}
+	warnings, refusal := o.respectGitOps(site.installed) // before Helm, because Flux would undo a helm upgrade too
+	if site.warnings, err = warnings, cmp.Or(refusal, err); err != nil {
+		return nil, err
+	}
+	if t := site.installed.Template(); t != nil && !e.HasAgent(t.Spec) {
+		return nil, cli.Usagef("the agent %s/%s backs up another etcd", o.space, o.name).Hint("choose another name: %s", rerun.Set("--agent-name", rerun.Agent))
+	}
+	taken := map[int]bool{}
+	for _, pod := range pods {
+		if other := agent.OptionsOf(pod.ObjectMeta, pod.Spec); other.Namespace == o.space && other.Name == o.name {
+			site.lastNode = cmp.Or(site.lastNode, pod.Spec.NodeName)
+		} else {
+			taken[other.Port] = true
+		}
+	}
+	for site.freePort = usualPort(cluster); taken[site.freePort]; {
+		site.freePort--
+	}
+	return site, nil
+}
+
+// nameAgent sets the agent's name and namespace, unless the user has given its name.
+func (o *agentOptions) nameAgent(flags *pflag.FlagSet, etcdName string, pods []corev1.Pod) error {
+	if flags.Changed("agent-name") {
+		return nil
+	}
+	if etcdName != "main" {
+		o.name += "-" + backupcmd.SafeName(etcdName)
+	}
+	var found [][2]string
+	for _, pod := range pods {
+		one := agent.OptionsOf(pod.ObjectMeta, pod.Spec)
+		wanted := !flags.Changed("agent-namespace") || one.Namespace == o.space
+		if name := [2]string{one.Namespace, one.Name}; wanted && !slices.Contains(found, name) {
+			found = append(found, name)
+		}
+	}
+	switch len(found) {
+	case 0:
+	case 1:
+		o.space, o.name = found[0][0], found[0][1]
+	default:
+		return cli.Usagef("etcd %q has %d agents: choose one", etcdName, len(found)).Hints(
+			command.Textf("see their names: %s", cli.SeeAgents), command.Textf("then run this: %s", rerun.Set("--agent-name", rerun.Agent)))
+	}
+	return nil
+}
+
+func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) *agentSite {
+	var saying sync.Mutex
+	site := &agentSite{k: k, cluster: cluster, shells: cli.PodShells{Session: o.Session, Image: o.HelperImage}}
+	site.Installer = agent.Installer{Client: withApps{k.Client, k.Apps}, Dial: k.DialPod, Notice: func(text string) {
+		saying.Lock()
+		defer saying.Unlock()
+		o.NoticeWrapped("%s", text)
+	}}
+	for _, pod := range agent.Hosts(cluster) {
+		if lacksRole(cluster, pod) || slices.ContainsFunc(site.Nodes, func(n agent.Node) bool { return n.Name == pod.Node }) {
+			continue
+		}
+		site.Nodes = append(site.Nodes, agent.Node{
+			Name: pod.Node, Ready: pod.NodeReady, EtcdReady: pod.Ready || pod.Name == "", // only a pod has a state of its own
+			Shell: func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
+				shell, err := site.shells.On(ctx, k, pod)
+				if err != nil {
+					return err
+				}
+				return shell.Run(ctx, script, stdin, stdout)
+			},
+		})
+	}
+	return site
+}
+
+// explain adds the next steps to an error of Install or Uninstall.
+func (s *agentSite) explain(err error) error {
+	switch {
+	case errors.Is(err, relay.ErrNotStarted):
+		return cli.WithHint(err, "choose an image with cat and nsenter that the nodes can pull: %s", rerun.Set("--helper-image", rerun.Image))
+	case errors.Is(err, agent.ErrNotStarted), errors.Is(err, agent.ErrNotReadBack):
+		return cli.WithHints(err, command.Textf("read their logs: kubectl logs --prefix -n %s -l %s",
+			command.Quote(s.installed.Namespace), command.Quote("app.kubernetes.io/instance="+s.installed.Name)),
+			command.Textf("the agents keep trying; fix the cause, then run this again: %s", cli.SameAgain),
+			command.Textf("or remove them: %s", command.New(command.Kubernetes, "agent", "uninstall")))
+	}
+	return err
+}

@@ -1,0 +1,122 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+const agentStatusExample = `  # Who writes, how far is the backup, and when was it proven?
+  kubectl etcd agent status
+
+  # Prove now that the newest backup can be restored
+  kubectl etcd agent status --prove`
+
+const agentStatusLong = `Asks each agent how far the backup is. Only what the store has confirmed counts. It also shows when
+each node's keys and manifests were stored.
+
+Once a day, the writer proves the backup: it reads the newest state back from the store, and compares
+its hash with that of etcd's members. --prove does that now. It needs no key.
+
+The exit code is 0 if the backup is ok, 5 if its proof has failed, and 3 otherwise.`
+
+// agentStatusOptions are the options of "kubectl etcd agent status".
+type agentStatusOptions struct {
+	cli.Target
+	prove bool
+}
+
+func newAgentStatusCommand(s *cli.Session) *cobra.Command {
+	o := &agentStatusOptions{Target: cli.NewTarget(s)}
+	c := &cobra.Command{
+		Use: "status", Short: "Show who writes the backup, and how far it is", Long: agentStatusLong, Example: agentStatusExample,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if err := completeInCluster(&o.Target); err != nil {
+				return cli.WithHints(err, command.Textf("on a control plane node, this shows its agent too: %s", command.New(command.Nothing, "status", "--on-node")))
+			}
+			return o.run(c.Context())
+		},
+	}
+	c.Flags().BoolVar(&o.prove, "prove", false, "read the newest backup back now, and compare it with etcd")
+	o.AddFlags(c.Flags())
+	declareInCluster(s, c, "helper-image program prove") // its hints for install get the first two
+	return c
+}
+
+func (o *agentStatusOptions) run(ctx context.Context) error {
+	k, err := find(ctx, &o.Target)
+	if err != nil {
+		return err
+	}
+	var backups []agent.Backup
+	keep := map[string]string{} // by title
+	title := func(b agent.Backup) string { return cli.Qualified(b.Namespace, b.Name) }
+	for _, cluster := range k.Clusters {
+		found := collect.AskAgents(ctx, k, cluster, o.Timeout)
+		if found[0].Name == "" && cluster.Name != "main" && len(k.Clusters) > 1 {
+			continue // only the main etcd must have a backup
+		}
+		if o.prove && found[0].State != agent.None {
+			if err := o.proveAll(ctx, k, found); err != nil {
+				return err
+			}
+			found = collect.AskAgents(ctx, k, cluster, o.Timeout)
+		}
+		for _, b := range found {
+			backups, keep[title(b)] = append(backups, b), toKeep(cluster)
+		}
+	}
+	if len(backups) == 0 {
+		backups = agent.Judge(nil)
+	}
+	err = o.Print(cli.ListOf("AgentStatus", backups, func(b agent.Backup) string { return b.Name }), func(s *render.Screen) {
+		cli.ViewEach(s, backups, title, func(s *render.Screen, b agent.Backup) {
+			viewAgents(s, b, keep[title(b)], o.LeadOut(cli.BackupFix(b)))
+		})
+	})
+	if err := errors.Join(ctx.Err(), err); err != nil {
+		return err
+	}
+	switch {
+	case slices.ContainsFunc(backups, func(b agent.Backup) bool { return b.State == agent.Damaged }):
+		return cli.ExitWith(cli.ExitDamaged)
+	case slices.ContainsFunc(backups, func(b agent.Backup) bool { return b.State != agent.Good }):
+		return cli.ExitWith(cli.ExitFindings)
+	}
+	return nil
+}
+
+// proveAll makes the writer of each backup run the proof.
+func (o *agentStatusOptions) proveAll(ctx context.Context, k *connect.Kubernetes, backups []agent.Backup) error {
+	for _, b := range backups {
+		writer, writes := b.Writer()
+		switch {
+		case !writes:
+			return cli.WithHint(fmt.Errorf("only the writer can prove the backup, and none answers: %s", strings.Join(b.Reasons, "; ")), "see each agent: %s", cli.SeeAgents)
+		case b.Proofs.Off:
+			return cli.WithHint(errors.New("the proof is turned off"), "turn it on: %s", command.New(command.Kubernetes, "agent", "install", "--prove-every", "24h"))
+		}
+		o.NoticeWrapped("waiting for the agent on %s to read the backup back; that takes about a minute for each GiB", writer.Node)
+		proof, err := writer.Prove(ctx, k.DialPod)
+		if err != nil {
+			return cli.WithHint(fmt.Errorf("prove the backup on %s: %w", writer.Node, err), "run this again: %s", cli.SameAgain)
+		}
+		if proof.Outcome == agent.Skipped {
+			o.Warn(warning.Shortfall("the proof was skipped: %s; run this again when that is fixed", proof.Reason))
+		}
+	}
+	return nil
+}

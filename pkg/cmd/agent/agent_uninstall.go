@@ -1,0 +1,109 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const uninstallLong = `Stops the continuous backup, and removes all that agent install has made: the agents, their Secrets,
+the CronJob that defragments, and the program on the nodes.
+
+The archive and your private key stay, so you can still restore from them.`
+
+// uninstallOptions are the options of "kubectl etcd agent uninstall".
+type uninstallOptions struct {
+	agentOptions
+	yes bool
+}
+
+func newAgentUninstallCommand(s *cli.Session) *cobra.Command {
+	o := &uninstallOptions{agentOptions: newAgentOptions(s)}
+	c := &cobra.Command{
+		Use: "uninstall", Short: "Stop the continuous backup; the archive stays", Long: uninstallLong,
+		Example: "  # See what would be removed\n  kubectl etcd agent uninstall --dry-run", Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if err := completeInCluster(&o.Target); err != nil {
+				return err
+			}
+			return o.run(c.Context(), c.Flags())
+		},
+	}
+	cli.AddYes(c.Flags(), &o.yes)
+	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the plan, and change nothing")
+	c.Flags().BoolVar(&o.force, "force", false, "go on although Argo CD or Flux manages the agent")
+	o.addAgentName(c.Flags())
+	o.AddFlags(c.Flags())
+	declareInCluster(s, c, "agent-name agent-namespace dry-run force helper-image", cli.Retire(c, "program"))
+	return c
+}
+
+func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error {
+	site, err := o.openSite(ctx, flags)
+	if err != nil {
+		return err
+	}
+	defer site.shells.Close(ctx)
+	plan := site.PlanRemoval(site.installed)
+	if len(plan.Objects) == 0 {
+		return o.print(plan, fmt.Sprintf("nothing to remove: there is no agent %s/%s", o.space, o.name))
+	}
+	plan.Warnings = append(site.WaitingChanges(ctx, site.installed), site.warnings...)
+	screen := o.PlanScreen()
+	viewRemoval(screen, site.cluster.Name, plan)
+	if o.DryRun {
+		cli.NothingChanged(screen)
+	}
+	if err := screen.Flush(); err != nil {
+		return err
+	}
+	if o.DryRun {
+		return o.print(plan, "")
+	}
+	if err := o.Agreed(ctx, fmt.Sprintf("Stop backing up etcd %q of context %q?", site.cluster.Name, o.ContextName()), o.yes); err != nil {
+		return err
+	}
+	if plan.Left, err = site.Uninstall(ctx, site.installed); err != nil {
+		if ctx.Err() != nil {
+			o.NoticeWrapped("note: the backup may have stopped. Run this again to finish, or start the backup again with agent install")
+		}
+		return site.explain(err)
+	}
+	return o.print(plan, "the agent is removed; the archive stays")
+}
+
+func viewRemoval(s *render.Screen, etcdName string, plan agent.Removal) {
+	s.Say(2, render.Cell{Text: fmt.Sprintf("plan: stop the continuous backup of etcd %q", etcdName), Tone: render.Strong})
+	cli.ViewFact(s, "deletes", "%s in namespace %s", strings.Join(plan.Objects, ", "), plan.Namespace)
+	if plan.Program != "" {
+		cli.ViewFact(s, "program", "temporary privileged pods remove it from %s on each node", plan.Program)
+	}
+	cli.ViewFact(s, "keeps", "the archive, and your private key")
+	cli.ViewWarnings(s, plan.Warnings)
+}
+
+// print shows the result. It has no verdict after a dry run.
+func (o *uninstallOptions) print(plan agent.Removal, verdict string) (err error) {
+	if len(plan.Left) > 0 {
+		err = cli.ExitWith(cli.ExitFindings)
+	}
+	return cmp.Or(o.Print(render.Object{Kind: "AgentRemoval", Name: o.name, Value: plan}, func(s *render.Screen) {
+		switch {
+		case err != nil:
+			s.Say(2, s.State("incomplete", render.Warn), render.Cell{Text: ": " + verdict, Tone: render.Strong})
+			for _, text := range plan.Left {
+				s.Item(text, render.Plain)
+			}
+		case verdict != "":
+			s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": " + verdict, Tone: render.Strong})
+		}
+	}), err)
+}

@@ -1,0 +1,68 @@
+package agent
+
+import (
+	"cmp"
+
+	"github.com/spf13/cobra"
+
+	backupcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// Lists of flags, for a [cli.Mode].
+const (
+	// findFlags lead to etcd's pods. These commands never connect to etcd, so they have no use for certificateFlags.
+	findFlags        = "all-etcd etcd timeout " + cli.KubectlFlags
+	certificateFlags = "all-members cacert cert cert-secret etcd-user helper key node-root relay relay-image"
+
+	daemonFlags = "agent-port archive archive-etcd archive-name store-ca every flush keep-all metrics no-encryption store-node-files node-files-recipient " +
+		"prove-every rate recipient spool-max " + backupcmd.RuleFlags
+	podFlags     = "drop-recipient env-from node-files-folder service-account sign-key-from"
+	cronJobFlags = "disk-speed min-fragmentation min-free min-quota-usage schedule settle"
+)
+
+// Whether these modes of install are on is known only with the settings of the installed agent.
+var (
+	withCronJob    = cli.Mode{Name: "with --defrag, or its installed CronJob", On: perhaps, Uses: cronJobFlags}
+	withBucket     = cli.Mode{Name: "with an object store", On: perhaps, Uses: "copy-credentials copy-proxy"}
+	withEncryption = cli.Mode{Name: "with encryption", On: perhaps, Uses: "identity"}
+)
+
+func perhaps(cli.Line) bool { return true }
+
+// declareInCluster is Declare for a command that calls completeInCluster.
+func declareInCluster(s *cli.Session, c *cobra.Command, always string, modes ...cli.Mode) {
+	s.Declare(c, always+" "+findFlags, append(modes, cli.Retire(c, certificateFlags+" endpoints on-node"), cli.Mode{Refuses: "endpoints on-node"})...)
+}
+
+func declareInstall(s *cli.Session, c *cobra.Command) {
+	declareInCluster(s, c, "agent-name agent-namespace defrag dry-run force helper-image image node sign skip-store-check "+daemonFlags+" "+podFlags,
+		withCronJob, withBucket, withEncryption, cli.Mode{Name: "without --image", On: cli.Without("image"), Uses: "program"})
+}
+
+func declareManifest(s *cli.Session, c *cobra.Command) {
+	s.Declare(c, "agent-name agent-namespace cluster-uid defrag image node "+findFlags,
+		cli.Retire(c, certificateFlags+" dry-run endpoints helper-image on-node program scratch-dir"),
+		cli.Mode{Name: "with --defrag", On: cli.With("defrag"), Uses: cronJobFlags, Refuses: "archive"},
+		cli.Mode{Name: "without --defrag", On: cli.Without("defrag"), Uses: "follow " + daemonFlags + " " + podFlags},
+		cli.Mode{Name: "with a folder as archive, and without --node", Uses: "shared-folder", On: func(l cli.Line) bool {
+			return !l.Has("defrag node") && namesFolder(l)
+		}},
+		cli.Mode{Name: "as -o json or -o yaml", Uses: "output", On: func(l cli.Line) bool {
+			return !l.Has("output") || l.Value("output") == "json" || l.Value("output") == "yaml"
+		}})
+}
+
+func declareRun(s *cli.Session, c *cobra.Command) {
+	s.Declare(c, "cluster-uid follow node-files-root scratch-dir sign-key "+daemonFlags,
+		append(cli.Connecting("", nil), cli.Mode{On: func(cli.Line) bool { return false }, Owns: "dry-run"})...)
+}
+
+// namesFolder reports whether the archive of a manifest is a folder.
+func namesFolder(l cli.Line) bool {
+	location := l.Value("archive")
+	_, _ = cli.TakePlace(l.Args, &location, &location) // complete reports an argument that is wrong
+	place, err := store.ParseLocation(cmp.Or(location, l.Getenv(cli.ArchiveEnv)))
+	return err != nil || place.Folder() != ""
+}

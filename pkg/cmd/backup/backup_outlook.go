@@ -1,0 +1,79 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// outlookSample is how long --dry-run watches the changes.
+const outlookSample = 10 * time.Second
+
+// rehearse checks the archive as the backup would, and writes nothing.
+func (o *Options) rehearse(ctx context.Context, c *connect.Cluster, sources []etcd.Source) error {
+	id, uid, _, err := o.checkArchive(ctx, c.Name, c.Kubernetes)
+	if err != nil {
+		return err
+	}
+	ca, err := source.ReadCA(o.CAFile)
+	if err != nil {
+		return err
+	}
+	bucket, err := store.OpenBucketWith(ctx, o.Location, false, store.Access{CA: ca})
+	if errors.Is(err, store.ErrNotFound) { // the backup creates the folder
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer bucket.Close() //nolint:errcheck // only read
+	archive, err := store.NewArchive(bucket, id, o.Writer)
+	if err != nil {
+		return cli.BadArchiveName(err)
+	}
+	warn := func(n backup.Notice) { o.Warn(n.Warning) }
+	if err := backup.CheckCluster(ctx, backup.ArchiveOptions{Archive: archive, Sources: sources, KubeSystemUID: uid, Now: o.Now, OnNotice: warn}); err != nil {
+		return explainBackup(ctx, c, err)
+	}
+	return nil
+}
+
+// outlook measures the load and the size of a continuous backup.
+func (o *Options) outlook(ctx context.Context, c *connect.Cluster, sources []etcd.Source) error {
+	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "base")
+	defer progress.Done()
+	progress.Say("measuring: reading a full backup without storing it, then watching changes for " + outlookSample.String())
+	out, err := backup.Measure(ctx, backup.ArchiveOptions{
+		Sources: sources, Every: o.Every, Flush: o.Flush, Now: o.Now,
+		Snapshot: o.snapshotOptions(c),
+		OnNotice: func(n backup.Notice) {
+			if n.Progress != nil {
+				showBackupEvent(progress, *n.Progress)
+			}
+		},
+	}, outlookSample)
+	if err != nil {
+		return explainBackup(ctx, c, err)
+	}
+	progress.Done()
+	return o.Print(render.Object{Kind: "BackupOutlook", Name: c.Name, Value: out}, func(s *render.Screen) { viewOutlook(s, out, o.Every, o.Flush) })
+}
+
+func viewOutlook(s *render.Screen, out *backup.Outlook, every, flush time.Duration) {
+	s.Line(render.Cell{Text: "plan: a base every " + every.String() + ", the changes every " + flush.String(), Tone: render.Strong})
+	cli.ViewFact(s, "base", "%s from %s in %s, about %s compressed",
+		render.Bytes(out.BaseSize), out.Member, render.Duration(out.Base), render.Bytes(out.BaseStored))
+	cli.ViewFact(s, "meanwhile", "linearizable reads p99 %s, and %s without; the database may grow by %s", render.Duration(out.ReadsDuring), render.Duration(out.ReadsBefore), render.Bytes(out.Growth))
+	cli.ViewFact(s, "changes", "%.1f revisions and %.1f events a second, over %s", out.RevisionsPerSecond, out.EventsPerSecond, out.Sampled)
+	cli.ViewFact(s, "a day", "%s of bases and %s of changes, before anything is pruned", render.Bytes(out.BasesPerDay), render.Bytes(out.SegmentsPerDay))
+	cli.ViewFact(s, "loss", "at most %s, plus the time of one upload", out.WorstLoss)
+	s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
+}

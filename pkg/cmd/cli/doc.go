@@ -1,0 +1,53 @@
+// Package cli is what all commands share: the session with its streams, the flags that lead to an etcd or an archive,
+// questions, help, and the way from an error to its message, hints and exit code.
+//
+// Each group of commands has a package below this one. They parse flags, ask and show; engines decide.
+//
+// # Commands in messages
+//
+// If a hint, refusal or fix names one of our commands, write the command as a value: command.Textf("see why: %s",
+// command.New(command.Cluster, "status")). cli then adds the flags with which the user chose the cluster
+// (command.Cluster) or the archive (command.Archive). The command must be at the end of the text, or be followed by a
+// line break, ";" or ")". A test runs every command.New in the source.
+//
+// # Advice leads out
+//
+// pkg/cmd/cli/deadend.go removes each clause of a hint whose command is the one that ran, lacks a flag, or is hidden.
+// Only rerun.Same and rerun.Elsewhere may repeat a command. A view passes its fix through Session.LeadOut.
+// pkg/deadline gives one cause for a failed connection, and -v shows the whole error.
+//
+// Other values in printed commands go through command.Quote. A test finds the places that forget it.
+//
+// # Flags
+//
+// A new flag must be declared, or TestEveryFlagIsDeclared fails. Add its name to the command's Session.Declare, usually
+// in the group's modes.go: to the flags that it always uses, or to each Mode that uses it. Elsewhere the flag is then
+// refused, or only gets a warning if it is in harmless (pkg/cmd/cli/modes.go). The help shows the
+// modes, and printed commands leave out the connection flags that they don't use.
+//
+// AddSpelling lets an earlier name keep working. Help, errors and corrected commands show only the current one.
+// A switch that turns a check off gets a row in waivers (pkg/cmd/cli/overrule.go), and is then shown as --overrule NAME.
+//
+// # Corrected commands
+//
+// If the user only has to correct the command that failed, print a rerun.Line: rerun.Add("--force"),
+// rerun.Without("--lost"), rerun.Set("--keep", rerun.Duration). A value is a placeholder from
+// pkg/command/rerun/placeholder.go, or rerun.From(&variable) for something that the user typed or the program
+// observed. A string doesn't compile. The program explains each placeholder, and refuses it if it is pasted. A line in
+// which a value was set or left out has no --yes.
+//
+// # Warnings
+//
+// A warning is a value of pkg/warning, given to Session.Warn or printed in a result. After an Advisory, the result
+// is still all that was asked for. After a Shortfall, the command exits with 1. test/warnings lists them all.
+//
+// # Errors
+//
+// Errors that a user may see are sentinels or types of their package. hintRules in pkg/cmd/cli/fault_hints.go is one
+// ordered list, and the first rule that fits gives the hints. An error's own hints (WithHint, Usagef) come
+// first, and a usage error doesn't compile without one. No rule reads an error's text. Another program's text becomes a
+// typed error once, where it arrives. A recovering node sends a code for each sentinel in
+// pkg/recover/remote_failure.go. A test goes through all sentinels.
+//
+// Private keys are hidden in every error, hint, notice and log line, by pkg/input.
+package cli

@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// InstallAgent is the command that starts a continuous backup.
+var InstallAgent = command.New(command.Kubernetes, "agent", "install", "s3://BUCKET/PREFIX")
+
+var SeeAgents = command.New(command.Kubernetes, "agent", "status")
+
+// RestoreCommand returns the command that restores path.
+func RestoreCommand(path string) command.Command {
+	return command.New(command.Nothing, "restore", "--from-file", path, "--out-dir", "restored")
+}
+
+// NextAfterBackup returns the command that restores a snapshot of c: recover where that works, or else restore.
+func (t *Target) NextAfterBackup(c *connect.Cluster, path string) command.Command {
+	recovers := c.Distro == "kubeadm" && !c.Owner.Managed || collect.System(c).Recovers()
+	if !recovers || !OwnEtcd(c) && (c.Node == nil || c.Name != "main") {
+		return RestoreCommand(path)
+	}
+	inPlace := slices.Concat([]string{"recover", path}, t.KubeFlags())
+	if c.Node != nil {
+		inPlace = append(inPlace, "--on-node")
+	} else if collect.System(c).ID == distro.K3s { // it stops its kubelet too
+		inPlace = append(inPlace, "--ssh", "USER@{node}")
+	}
+	return command.New(command.Nothing, inPlace...)
+}
+
+// KubeFlags returns the given flags that choose the Kubernetes cluster.
+func (s *Session) KubeFlags() (argv []string) {
+	if path := *s.Kube.KubeConfig; path != "" {
+		argv = append(argv, "--kubeconfig", path)
+	}
+	if name := *s.Kube.Context; name != "" {
+		argv = append(argv, "--context", name)
+	}
+	if s.flags != nil {
+		argv = append(argv, given(s.flags, isLogin)...)
+	}
+	return argv
+}
+
+var (
+	RecoverySteps  = command.New(command.Nothing, "help", "recovery")
+	recoveryByHand = command.New(command.Nothing, "help", "recovery-by-hand")
+)
+
+// UndeleteCommand returns the command that brings back an object, with more flags.
+func UndeleteCommand(o registry.Object, flags ...string) command.Command {
+	bringBack := []string{"undelete", o.ResourceName() + "/" + o.Name}
+	if o.Namespace != "" {
+		bringBack = append(bringBack, "-n", o.Namespace)
+	}
+	bringBack = append(bringBack, flags...)
+	return command.New(command.Cluster, bringBack...)
+}
+
+// DeletionRank says how likely a user is to want a deleted object back. It is 0 if undelete can't bring it
+// back.
+func DeletionRank(o registry.Object) int {
+	switch resource := o.ResourceName(); {
+	case o.Name == "" || undelete.IsTransient(resource):
+		return 0
+	case slices.Contains([]string{"pods", "replicasets", "controllerrevisions", "endpoints", "endpointslices", "ipaddresses"}, resource):
+		return 1 // usually deleted by a controller
+	case resource == "namespaces" || resource == "customresourcedefinitions.apiextensions.k8s.io":
+		return 3 // brings back its contents too
+	}
+	return 2
+}
+
+// OwnEtcd reports whether an etcd stores the objects of the kubeconfig's cluster, and not its Events or a tenant's.
+func OwnEtcd(c *connect.Cluster) bool {
+	return c.Kubernetes != nil && c.Name == "main" && (c.Namespace == "" || c.Namespace == metav1.NamespaceSystem)
+}
+
+// CompactionInterval is the default interval at which API servers compact etcd. They keep the revisions of
+// one interval.
+const CompactionInterval = 5 * time.Minute

@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"golang.org/x/term"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+// askSudoPassword is [node.Logins.Password].
+func (s *Session) askSudoPassword(ctx context.Context, destination string, again bool) (string, error) {
+	in, ok := s.In.(*os.File)
+	if !ok || !s.AtTerminal() || ctx.Err() != nil {
+		return "", ctx.Err()
+	}
+	terminal := int(in.Fd())
+	before, err := term.GetState(terminal)
+	if err != nil {
+		return "", err
+	}
+	if again {
+		s.Noticef("%s: sudo has rejected the password", destination)
+	}
+	_, _ = fmt.Fprintf(s.ErrOut, "sudo password for %s (also tried on the next hosts): ", render.Clean(destination))
+	defer s.Noticef("")
+	var password []byte
+	read := make(chan error, 1)
+	go func() { // reading from a terminal can't be interrupted; it ends with the process
+		var err error
+		password, err = term.ReadPassword(terminal)
+		read <- err
+	}()
+	select {
+	case err := <-read:
+		return string(password), err
+	case <-ctx.Done():
+		return "", errors.Join(ctx.Err(), term.Restore(terminal, before))
+	}
+}
+
+// sudoHints returns the ways past a sudo that refuses.
+func sudoHints(refusal *node.SudoError) (hints []command.Text) {
+	const addLine = "add this line with visudo on each node, with your user for USER, and remove it afterwards"
+	switch refusal.Cause {
+	case node.SudoNeedsPassword:
+		hints = append(Texts("run this in a terminal, without redirecting it, and type sudo's password: %s", SameAgain),
+			command.Textf("or %s: USER ALL=(root) NOPASSWD: ALL", addLine))
+	case node.SudoWrongPassword:
+		hints = Texts("run this again, and type the password that your user has on that node: %s", SameAgain)
+	case node.SudoNeedsTTY:
+		hints = Texts("%s: Defaults:USER !requiretty", addLine)
+	case node.SudoNotAllowed:
+		hints = Texts("log in as root, or as a user who may run sh with sudo: %s", rerun.Set("--ssh", rerun.Login))
+	}
+	return append(hints, command.Textf("or run this on each node itself, as root: %s", OnANode))
+}

@@ -1,0 +1,373 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const statusExample = `  # Is etcd healthy?
+  kubectl etcd status
+
+  # When the API server is down
+  kubectl etcd status --ssh root@node0,root@node1,root@node2
+
+  # The same without SSH, as root on a control plane node
+  kubectl etcd status --on-node
+
+  # Without Kubernetes
+  kubectl etcd status --endpoints https://10.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key
+
+  # For scripts: exit code 3 on a warning
+  kubectl etcd status --fail-on warning -o jsonpath='{.items[*].verdict.level}'`
+
+const statusLong = `Shows every etcd member, what is wrong, and how to fix it.
+
+It changes nothing and needs no client certificate: etcdctl in the members' pods answers. With a
+certificate (--cacert, --cert, --key, the ETCDCTL_ variables or a Secret) the latency is measured, too.
+Where etcd has no pods, it asks to start some. ETCDCTL_ENDPOINTS is ignored; use --endpoints.
+
+To bring back a deleted object, use kubectl etcd undelete TYPE/NAME.
+
+A certificate that expires within 30 days is a warning, within 7 days critical. A backup that is
+late, stopped, hung or damaged is a warning. With --fail-on warning, so is finding none: add
+--skip-backup if yours can't be seen from the cluster.
+
+With --on-node the API server is not needed: the members are found through the files on the node
+(not on Talos). That node's disk, addresses and certificates are checked too, and etcd's log if it
+is down. --ssh does that on all nodes, with a temporary copy of this program, and gives one verdict.
+
+In -o json durations are seconds, and sizes are bytes.`
+
+// statusOptions are the options of "kubectl etcd status".
+type statusOptions struct {
+	cli.Target
+	watch      bool
+	interval   time.Duration
+	failOn     string
+	skipBackup bool
+	ssh        cli.SSHHosts
+
+	surveys []collect.Survey // one for each cluster
+}
+
+// clusterStatus is the status of one cluster, for -o json and for the view.
+type clusterStatus struct {
+	Cluster   string            `json:"cluster"`
+	Namespace string            `json:"namespace,omitempty"`
+	Distro    string            `json:"distro,omitempty"`
+	Owner     string            `json:"owner,omitempty"`
+	Way       connect.Transport `json:"way"` // "direct", "port-forward", "exec", "on-node", "relay", "helper", "ssh"
+	etcd.Overview
+	Spread time.Duration `json:"spread"` // between the first and the last member's answer
+	Notes  []string      `json:"notes,omitempty"`
+	// Backups are the continuous backups. There is none if that can't be looked up, as with most --endpoints.
+	Backups []agent.Backup `json:"backups,omitempty"`
+	// NewestSnapshot is one that k3s or RKE2 has taken by itself. It is only looked for if there is no agent.
+	NewestSnapshot *source.NativeSnapshot `json:"newestSnapshot,omitempty"`
+
+	own       source.NativeSet
+	backupFix command.Text // for the finding of judgeBackup
+}
+
+// NewStatusCommand builds "kubectl etcd status".
+func NewStatusCommand(s *cli.Session) *cobra.Command {
+	o := &statusOptions{Target: cli.NewTarget(s)}
+	c := &cobra.Command{
+		Use:     "status [CLUSTER]",
+		Short:   "Show whether etcd is healthy, and how to fix it",
+		Long:    statusLong,
+		Example: statusExample,
+		Args:    cobra.MaximumNArgs(1),
+		RunE:    cli.Run(o.complete, o.run),
+	}
+	c.Flags().BoolVarP(&o.watch, "watch", "w", false, "refresh until stopped")
+	c.Flags().DurationVar(&o.interval, "interval", 2*time.Second, "with --watch: `TIME` between refreshes")
+	c.Flags().StringVar(&o.failOn, "fail-on", string(etcd.LevelCritical), "exit with code 3 from this `SEVERITY` on: warning, critical, never")
+	c.Flags().BoolVar(&o.skipBackup, "skip-backup", false, "leave the backup out of the verdict, for example if a node's cron job takes it")
+	o.ssh.AddFlag(c.Flags())
+	o.AddFlags(c.Flags())
+	declareStatus(s, c)
+	return c
+}
+
+func (o *statusOptions) complete(args []string) error {
+	if err := o.Complete(args); err != nil {
+		return err
+	}
+	switch o.failOn {
+	case string(etcd.LevelWarning), string(etcd.LevelCritical), "never":
+	default:
+		return cli.RunThis(cli.Usagef("--fail-on %q is not valid: use warning, critical or never", o.failOn), rerun.Set("--fail-on", rerun.Choice))
+	}
+	if o.interval <= 0 {
+		return cli.RunThis(cli.Usagef("--interval must be more than 0"), rerun.Set("--interval", rerun.Duration))
+	}
+	return checkSSH(&o.Target, o.ssh)
+}
+
+func (o *statusOptions) run(ctx context.Context) (err error) {
+	if len(o.ssh) > 0 {
+		return o.runBySSH(ctx)
+	}
+	reached, err := o.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, connect.Close(reached)) }()
+	if o.watch {
+		return o.repeat(ctx, func() ([]clusterStatus, error) { return o.observe(ctx, reached) })
+	}
+	clusters, err := o.observe(ctx, reached)
+	if err != nil {
+		return err
+	}
+	o.noteDeletion(ctx, reached)
+	if err := o.print(clusters, false); err != nil {
+		return err
+	}
+	o.hint(clusters)
+	return o.verdict(clusters)
+}
+
+func (o *statusOptions) runBySSH(ctx context.Context) error {
+	nodes := &visitor{Target: &o.Target, hosts: o.ssh}
+	defer nodes.close(ctx)
+	if err := nodes.open(ctx); err != nil {
+		return err
+	}
+	observe := func() (clusters []clusterStatus, err error) {
+		seen, err := nodes.observe(ctx, nodeRequest{})
+		for _, c := range seen {
+			clusters = append(clusters, o.judge(c, nodes.backups(c), nil))
+		}
+		return clusters, err
+	}
+	if o.watch {
+		return o.repeat(ctx, observe)
+	}
+	clusters, err := observe()
+	if err != nil {
+		return err
+	}
+	return cmp.Or(o.print(clusters, false), o.verdict(clusters))
+}
+
+// noteDeletion points a user at a terminal to undelete while a namespace is being deleted.
+func (o *statusOptions) noteDeletion(ctx context.Context, reached []*connect.Cluster) {
+	i := slices.IndexFunc(reached, cli.OwnEtcd)
+	if i < 0 || o.Format.Structured() || !render.Detect(o.ErrOut, o.Getenv, o.Colors).TTY {
+		return
+	}
+	if namespace := terminatingNamespace(ctx, reached[i].Kubernetes.Client, time.Now()); namespace != "" {
+		undo := cli.UndeleteCommand(registry.Object{Resource: "namespaces", Name: namespace})
+		o.Noticef("%s", command.Textf("note: namespace %s is being deleted. If that is a mistake, bring it back: %s", namespace, undo).With(o.HintFlagsFor(reached[i].Cluster)))
+	}
+}
+
+// repeat shows the status again and again, until ctx ends.
+func (o *statusOptions) repeat(ctx context.Context, observe func() ([]clusterStatus, error)) error {
+	tick := time.NewTicker(o.interval)
+	defer tick.Stop()
+	for {
+		clusters, err := observe()
+		if ctx.Err() != nil {
+			return cli.ExitWith(cli.ExitInterrupted)
+		}
+		if err != nil {
+			return err
+		}
+		if err := o.print(clusters, true); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return cli.ExitWith(cli.ExitInterrupted)
+		case <-tick.C:
+		}
+	}
+}
+
+// observe asks all clusters in parallel.
+func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster) ([]clusterStatus, error) {
+	clusters := make([]clusterStatus, len(reached))
+	if o.surveys == nil {
+		o.surveys = make([]collect.Survey, len(reached))
+	}
+	var group errgroup.Group
+	for i, c := range reached {
+		group.Go(func() error {
+			backups := make(chan []agent.Backup, 1)
+			group.Go(func() error { backups <- collect.Backups(ctx, c, o.NodeRoot, o.Timeout); return nil })
+			found, err := collect.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout, Survey: &o.surveys[i]}.Collect(ctx, nil)
+			continuous := <-backups
+			if !hasAgent(continuous) {
+				found.Snapshots = collect.Snapshots(ctx, c, o.NodeRoot, o.Timeout)
+			}
+			var jobs []health.BackupJob
+			if len(continuous) > 0 && !hasAgent(continuous) {
+				jobs = collect.SystemJobs(ctx, c, o.Timeout).Value // if they can't be listed, no backup is known
+			}
+			clusters[i] = o.judge(observed(&o.Target, c, found), continuous, jobs)
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	if k := reached[0].Kubernetes; k != nil && o.Name == "" {
+		return withPodless(clusters, k.Podless), nil
+	}
+	return clusters, nil
+}
+
+func hasAgent(backups []agent.Backup) bool {
+	return slices.ContainsFunc(backups, func(b agent.Backup) bool { return b.State != agent.None })
+}
+
+func (o *statusOptions) judge(c health.RecordedCluster, backups []agent.Backup, jobs []health.BackupJob) clusterStatus {
+	seen, flags := c.Facts.Observation, hintFlags(o.Session, c)
+	overview := seen.Overview
+	overview.Verdict = health.Evaluate(seen).Verdict(overview.Verdict)
+	overview.Verdict.Fix = overview.Verdict.Fix.With(flags)
+	overview.Verdict.Alternatives = advice.WithFlags(overview.Verdict.Alternatives, flags)
+	status := newClusterStatus(c, overview)
+	status.Notes, status.Backups = slices.Concat(c.Notes, health.Unchecked(seen)), backups
+	if own := c.Facts.Snapshots.Value; len(own.Snapshots) > 0 && !hasAgent(backups) {
+		status.own, status.NewestSnapshot = own, &own.Snapshots[0]
+	}
+	o.judgeBackup(&status, jobs)
+	status.backupFix = status.backupFix.With(flags)
+	return status
+}
+
+// withPodless adds the etcds that the API servers use and that could not be asked: a missing one as a cluster without
+// members, an external one as a note.
+func withPodless(clusters []clusterStatus, podless []discover.Podless) []clusterStatus {
+	for _, p := range podless {
+		if !p.Missing {
+			clusters[0].Notes = append(slices.Clip(clusters[0].Notes), fmt.Sprintf("%s; %s", p, p.Fix()))
+			continue
+		}
+		clusters = append(clusters, clusterStatus{Cluster: p.Name, Namespace: clusters[0].Namespace, Way: clusters[0].Way, Overview: etcd.Overview{
+			At: clusters[0].At, Members: []etcd.MemberView{},
+			Verdict: etcd.Verdict{Level: etcd.LevelCritical, State: etcd.Unknown, Summary: p.String(), Fix: p.Fix()},
+		}})
+	}
+	return clusters
+}
+
+func newClusterStatus(c health.RecordedCluster, overview etcd.Overview) clusterStatus {
+	var first, last time.Time
+	for _, m := range overview.Members {
+		if m.Status == nil || m.Status.At.IsZero() {
+			continue
+		}
+		if at := m.Status.At; first.IsZero() || at.Before(first) {
+			first = at
+		}
+		if at := m.Status.At; at.After(last) {
+			last = at
+		}
+	}
+	return clusterStatus{
+		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Owner: c.Owner,
+		Way: connect.Transport(c.Way), Overview: overview, Spread: last.Sub(first), Notes: c.Notes,
+	}
+}
+
+func (c clusterStatus) answers() int {
+	count := 0
+	for _, m := range c.Members {
+		if m.Status != nil {
+			count++
+		}
+	}
+	return count
+}
+
+func (o *statusOptions) print(clusters []clusterStatus, watching bool) error {
+	return o.Print(cli.ListOf("ClusterStatus", clusters, func(c clusterStatus) string { return c.Cluster }), func(s *render.Screen) {
+		if watching {
+			s.Redraw()
+			s.Line(render.Cell{Text: render.Time(time.Now()), Tone: render.Dim})
+		}
+		viewStatus(s, clusters)
+	})
+}
+
+// hint prints the next step if no member of a cluster could be asked. The rows show the errors, which usually
+// share one cause.
+func (o *statusOptions) hint(clusters []clusterStatus) {
+	for _, c := range clusters {
+		if c.answers() > 0 || c.Way == connect.OnNode && len(c.Verdict.Reasons) > 0 { // the fix already fits the cause
+			continue
+		}
+		for _, m := range c.Members {
+			if m.Err == nil {
+				continue
+			}
+			one := *o.Session // explain stores hint flags
+			one.HintFlags = o.HintFlagsFor(discover.Cluster{Namespace: c.Namespace, Name: c.Cluster})
+			hints := one.Explain(m.Err, cli.CommandName+" status").Hints
+			if len(hints) == 0 && c.Way != connect.OnNode {
+				hints = []string{cli.OnNodeHint.String()} // this works whatever the cause is
+			}
+			for _, hint := range hints {
+				o.Noticef("hint: %s", hint)
+			}
+			break
+		}
+	}
+}
+
+// verdict returns exit code 3 if a cluster has problems at or above --fail-on.
+func (o *statusOptions) verdict(clusters []clusterStatus) error {
+	for _, c := range clusters {
+		level := c.Verdict.Level
+		if o.failOn != "never" && (level == etcd.LevelCritical || level == etcd.LevelWarning && o.failOn == string(etcd.LevelWarning)) {
+			return cli.ExitWith(cli.ExitFindings)
+		}
+	}
+	return nil
+}
+
+// terminatingNamespace returns the namespace whose deletion began last, if etcd still remembers its contents.
+// It returns "" if there is none, or if the API server doesn't answer promptly.
+func terminatingNamespace(ctx context.Context, client connect.Client, now time.Time) (name string) {
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, time.Second))
+	defer cancel()
+	list, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Terminating", ResourceVersion: "0"})
+	if err != nil {
+		return ""
+	}
+	since := now.Add(-cli.CompactionInterval)
+	for _, namespace := range list.Items {
+		if at := namespace.DeletionTimestamp; at != nil && at.After(since) {
+			name, since = namespace.Name, at.Time
+		}
+	}
+	return name
+}

@@ -1,0 +1,391 @@
+package maintain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+const memberExample = `  # List the members and the quorum, and how many members may fail
+  kubectl etcd member list
+
+  # Show how a lost member would be replaced
+  kubectl etcd member replace node2 --dry-run`
+
+const memberLong = `Lists, adds, promotes, removes and replaces etcd members, and moves the leadership.
+
+Every change is shown with the quorum before and after it, and then asks for confirmation. A change
+that would lose the quorum is refused.
+
+MEMBER is a member's name or ID, or the name of its pod or node.`
+
+// NewMemberCommand builds "kubectl etcd member".
+func NewMemberCommand(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use: "member", Short: "List, add, remove and replace members",
+		Long: memberLong, Example: memberExample, Args: cli.OnlyCommands,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.AddCommand(newMemberListCommand(s), newMemberAddCommand(s), newMemberPromoteCommand(s), newMemberRemoveCommand(s),
+		newMemberMoveCommand(s), newMemberReplaceCommand(s))
+	return c
+}
+
+// memberChange is common to all commands that change members.
+type memberChange struct {
+	cli.Target
+	cli.UpkeepFlags
+	guard   cli.Guard
+	wait    time.Duration
+	told    string // the last reported state of a step
+	since   time.Time
+	cluster *connect.Cluster // once it is open
+
+	wish  *wish            // nil if no member comes or goes
+	moves bool             // only the leader changes
+	found discover.Cluster // before it is opened
+	offer command.Text     // an easier way to the same change, which the plan mentions
+
+	outsiders []health.ControlNode // the servers without a member
+}
+
+// membership is the plan of a change and its result.
+type membership struct {
+	Cluster   string                 `json:"cluster"`
+	Namespace string                 `json:"namespace,omitempty"`
+	Way       connect.Transport      `json:"way,omitempty"`
+	Plan      maintain.MemberPlan    `json:"plan"`
+	Report    *maintain.MemberReport `json:"report,omitempty"`
+	// Environment has the settings to start a new member with. Promote is the command that gives it a vote.
+	Environment []string       `json:"environment,omitempty"`
+	Promote     string         `json:"promote,omitempty"`
+	Next        []command.Step `json:"nextSteps,omitempty"`
+	// GoOn is the command for the remaining step, if only the old member was removed.
+	GoOn string `json:"goOn,omitempty"`
+	// Machine has the commands that add a new machine with kubeadm.
+	Machine []string      `json:"newMachine,omitempty"`
+	Notes   []string      `json:"notes,omitempty"`
+	list    []etcd.Member // when the plan was made
+	system  distro.System
+
+	misleading []string // the nodes on which another cluster would answer the new member
+}
+
+func (o *memberChange) addFlags(flags *pflag.FlagSet) {
+	o.AddConsent(flags)
+	o.AddFlags(flags)
+}
+
+// planMembers plans a change from the members' state.
+type planMembers func(overview etcd.Overview) (maintain.MemberPlan, error)
+
+// planned returns a planMembers for the member that text names.
+func planned(text string, plan func(etcd.Overview, etcd.MemberView) maintain.MemberPlan) planMembers {
+	return func(overview etcd.Overview) (maintain.MemberPlan, error) {
+		view, err := maintain.FindMember(overview, text)
+		if err != nil {
+			return maintain.MemberPlan{}, err
+		}
+		return plan(overview, view), nil
+	}
+}
+
+// change checks the flags, plans, shows the plan, asks for confirmation, and runs it. next adds the
+// steps that follow.
+func (o *memberChange) change(ctx context.Context, refusal string, plan planMembers, next func(*connect.Cluster, *membership)) (err error) {
+	if err := o.Complete(nil); err != nil {
+		return err
+	}
+	o.AskOthers = true // the plan depends on every member
+	if o.wish != nil && o.wish.goes {
+		o.guard.Removes([]string{o.wish.old}, o.wish.new != nil)
+	} else if o.wish != nil {
+		o.guard.Removes(nil, o.wish.new != nil)
+	}
+	c, err := o.ConnectToChange(ctx, o.UpkeepFlags, "change the members of", o.ownersWay)
+	if err != nil {
+		return o.unasked(ctx, err)
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	overview, err := c.Observe(ctx, o.Timeout)
+	if err != nil {
+		return err
+	}
+	if system := o.ownerOf(ctx, c, overview); system.Known() {
+		if err := o.guard.Check(ctx, &o.Target, c, overview); err != nil {
+			return err
+		}
+		if sources, strangers := etcd.WithoutStrangers(c.Sources(), overview); len(strangers) > 0 {
+			overview = etcd.Observe(ctx, sources, o.Timeout)
+		}
+		o.findOutsiders(ctx, system, c, overview)
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		return o.asked(system, c.Cluster, overview)
+	}
+	blocked := o.guard.Refusals(ctx, &o.Target, c, overview)
+	sources, strangers := etcd.WithoutStrangers(c.Sources(), overview)
+	if o.cluster = c; len(strangers) > 0 {
+		overview = etcd.Observe(ctx, sources, o.Timeout)
+	}
+	done := membership{Cluster: c.Name, Namespace: c.Namespace, Way: c.Transport, Notes: c.Notes}
+	for _, view := range overview.Members {
+		if view.Member != nil {
+			done.list = append(done.list, *view.Member)
+		}
+	}
+	done.Plan, err = plan(o.guard.Marked(overview))
+	if err != nil {
+		return err
+	}
+	if len(blocked) > 0 { // the plan's own advice takes the data for sound
+		done.Plan.Steps, done.Plan.After, done.Plan.Refusals, done.Plan.Warnings = []maintain.MemberStep{}, done.Plan.Before, blocked, nil
+	} else if !o.offer.IsZero() {
+		done.Notes = append(slices.Clone(done.Notes), o.offer.With(o.HintFlags).String())
+	}
+	done.Plan.Warnings = append(done.Plan.Warnings, orphanedAPIServers(c, done.Plan)...)
+	done.misleading = misleading(ctx, c, overview, done.Plan)
+	for _, node := range done.misleading {
+		done.Plan.Warnings = append(done.Plan.Warnings,
+			warning.Advisory("etcd on %s runs as another cluster, which the new member would join: stop it before the new member starts", node))
+	}
+	for _, name := range strangers {
+		done.Plan.Warnings = append(done.Plan.Warnings, warning.Advisory("%s runs as another cluster, so its member counts as lost; stop that etcd yourself, "+
+			"because what is written there is lost to this cluster", name))
+	}
+	o.refuseIfLocked(ctx, sources, &done.Plan)
+	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
+	p := cli.Proposal{
+		Result: render.Object{Kind: "MemberChange", Name: c.Name, Value: &done}, View: func(s *render.Screen) { viewMembership(s, done) },
+		Idle: done.Plan.Empty(), Refusals: done.Plan.Refusals, NotDone: refusal,
+		Question: fmt.Sprintf("change the members of %s?", o.Place(c)),
+	}
+	if next != nil && p.Idle && len(p.Refusals) == 0 && !o.DryRun {
+		next(c, &done)
+	}
+	if agreed, err := o.Propose(ctx, o.UpkeepFlags, p); !agreed {
+		return err
+	}
+	err = o.carryOut(ctx, c, sources, &done, next)
+	return errors.Join(o.Print(p.Result, p.View), err)
+}
+
+// refuseIfLocked lets a plan show that another kind of command is at work. The lock of a member command may be that of a
+// killed one, which the run takes over.
+func (o *memberChange) refuseIfLocked(ctx context.Context, sources []etcd.Source, plan *maintain.MemberPlan) {
+	if plan.Empty() {
+		return
+	}
+	holder, err := lock.Look(ctx, sources, o.Timeout)
+	if err != nil && len(plan.Refusals) == 0 {
+		plan.Warnings = append(plan.Warnings, warning.Advisory("it is not known whether another command is at work, so the run may refuse: %s", etcd.Shorten(err)))
+	}
+	if holder.Work != 0 && holder.Work != lock.Change {
+		plan.Refusals = append(plan.Refusals, maintain.Refusal{
+			Reason:  fmt.Sprintf("%s (if it was killed, the lock ends in %s)", holder.Work, holder.Left),
+			Instead: command.Textf("wait until it has finished, or stop it; then run this again: %s", rerun.Same()),
+		})
+	}
+}
+
+// orphanedAPIServers returns a warning for each API server that reaches etcd only through the member to be
+// removed.
+func orphanedAPIServers(c *connect.Cluster, plan maintain.MemberPlan) (warnings []warning.Warning) {
+	if c.Kubernetes == nil {
+		return nil
+	}
+	for _, step := range plan.Steps {
+		at := slices.IndexFunc(c.Pods, func(p discover.Pod) bool { return slices.Equal(p.PeerURLs, step.PeerURLs) })
+		if step.Action != maintain.ActionRemove || at < 0 {
+			continue
+		}
+		names, ours := collect.Dependents(c.Kubernetes.APIServers, c.Pods[at], c.Kubernetes.Host)
+		if len(names) == 0 {
+			continue
+		}
+		text := fmt.Sprintf("%s uses only the member %s, and fails without it", strings.Join(names, ", "), step.Member)
+		if ours {
+			text += "; it is the API server that you are talking to"
+		}
+		warnings = append(warnings, warning.Advisory("%s", text))
+	}
+	return warnings
+}
+
+func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, sources []etcd.Source, done *membership, next func(*connect.Cluster, *membership)) error {
+	report, err := maintain.ChangeMembers(ctx, sources, done.Plan, maintain.MemberRun{Timeout: o.Timeout, Wait: o.wait, OnEvent: o.showEvent})
+	if err == nil {
+		if err = o.waitHealthy(ctx, c, done.Plan, &report); err != nil {
+			report.Finished, report.Progress = false, doneText(report.Done)+", but not all voters were seen healthy"
+		}
+	}
+	done.Report, done.GoOn = &report, o.resumeCommand(done.Plan, report)
+	if next != nil {
+		next(c, done)
+	}
+	// After a step is done, the error's own advice to run the command again may be wrong.
+	if stopped := new(maintain.StoppedError); err != nil && (len(report.Done) > 0 || !errors.As(err, &stopped)) {
+		err = cli.WithHint(err, "see which changes were made: %s", cli.SeeMembers)
+	}
+	return err
+}
+
+// resumeCommand returns the command that adds the new member if only the old one was removed.
+func (o *memberChange) resumeCommand(plan maintain.MemberPlan, report maintain.MemberReport) string {
+	if len(plan.Steps) == 0 || !removed(report.Done) || report.Added != nil {
+		return ""
+	}
+	add := plan.Steps[len(plan.Steps)-1]
+	if add.Action != maintain.ActionAdd {
+		return ""
+	}
+	return command.New(command.Cluster, "member", "add", add.Member, "--peer-urls", strings.Join(add.PeerURLs, ",")).With(o.HintFlags)
+}
+
+// waitHealthy waits for new voters that had no connection when the command began, because they had not started.
+// The next step may depend on them.
+func (o *memberChange) waitHealthy(ctx context.Context, c *connect.Cluster, plan maintain.MemberPlan, report *maintain.MemberReport) error {
+	promoted := slices.ContainsFunc(plan.Steps, func(s maintain.MemberStep) bool { return s.Action == maintain.ActionPromote })
+	if !promoted || c.Transport != connect.OnNode && c.Transport != connect.PortForward && c.Transport != connect.Exec {
+		return nil
+	}
+	bounded, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for report.After == nil || report.After.Healthy < plan.After.Healthy {
+		select {
+		case <-bounded.Done():
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return fmt.Errorf("%w: the change is done, but not all voters are healthy after a minute", maintain.ErrUnready)
+		case <-time.After(time.Second):
+		}
+		if shape, err := o.observeAgain(bounded); err == nil {
+			report.After = &shape
+		}
+	}
+	return nil
+}
+
+// observeAgain looks at the members through new connections.
+func (o *memberChange) observeAgain(ctx context.Context) (maintain.Shape, error) {
+	c, err := o.ConnectToRead(ctx, "")
+	if err != nil {
+		return maintain.Shape{}, err
+	}
+	overview := etcd.Observe(ctx, c.Sources(), o.Timeout)
+	return maintain.ShapeOf(overview), c.Close()
+}
+
+// showEvent reports progress on stderr. It repeats the state of a step only when it has changed, or after a while.
+func (o *memberChange) showEvent(e maintain.MemberEvent) {
+	number := fmt.Sprintf("%d/%d", e.Number, e.Of)
+	switch {
+	case e.Done:
+		o.Noticef("%s done", number)
+	case e.Waiting == "":
+		o.Noticef("%s %s", number, e.Step)
+	case e.Waiting != o.told || time.Since(o.since) > 30*time.Second:
+		o.told, o.since = e.Waiting, time.Now()
+		o.Noticef("%s %s", number, e.Waiting)
+	}
+}
+
+// plainYAML matches what is safe in a manifest without quotes. YAML knows more line breaks than etcd rejects.
+var plainYAML = regexp.MustCompile(`^[\w.:/=,%\[\]-]+$`)
+
+// join adds the steps that start a new member: the settings that its etcd needs, the commands for a node with
+// static pods, and kubeadm's procedure for a new machine.
+func (o *memberChange) join(c *connect.Cluster, done *membership, node string) {
+	added := done.Plan.Existing
+	var list []etcd.Member
+	if done.Report != nil {
+		added, list = done.Report.Added, done.Report.List
+	}
+	if added == nil {
+		return
+	}
+	if len(list) == 0 { // the member was already added
+		list = done.list
+	}
+	j := maintain.Joining{Member: *added, Node: node, InitialCluster: maintain.InitialCluster(list, added.ID, added.Name)}
+	if added.Learner {
+		j.Promote = command.New(command.Cluster, "member", "promote", added.ID.String(), "--yes").With(o.HintFlags)
+	}
+	done.Environment, done.Promote = j.Environment(), j.Promote
+	if !plainYAML.MatchString(j.InitialCluster) {
+		o.Warn(warning.Advisory("a member's name or peer URL has unusual characters, so no steps for the manifest are printed; check them: %s", cli.SeeMembers))
+		return
+	}
+	if done.system = collect.System(c); done.system.Known() {
+		if done.system.Plain() {
+			joinService(c, done, j)
+		}
+		return
+	}
+	layout := layoutFor(c.Cluster, added.PeerURLs)
+	if layout == nil || layout.LogDir == "" && collect.LogsApart(c.Cluster) {
+		return
+	}
+	j.Layout = maintain.Layout{Manifest: layout.Manifest, DataDir: layout.DataDir, DataDirFlag: layout.DataDirFlag, LogDir: layout.LogDir}
+	j.Misleading = done.misleading
+	done.Next = j.NodeSteps()
+	if c.Distro == "kubeadm" && c.Name == "main" {
+		done.Machine = kubeadmJoin()
+	}
+}
+
+// layoutFor returns the paths of the etcd whose pod has these peer URLs, or those that all nodes have in common if
+// there is no such pod.
+func layoutFor(c discover.Cluster, peers []string) *restore.StepOptions {
+	own := discover.Cluster{}
+	for _, pod := range c.Pods {
+		if slices.Equal(pod.PeerURLs, peers) {
+			own.Pods = append(own.Pods, pod)
+		}
+	}
+	if len(own.Pods) == 0 {
+		own = c
+	}
+	return collect.Layout(own)
+}
+
+// kubeadmJoin returns the commands that add a machine to the control plane.
+func kubeadmJoin() []string {
+	return []string{
+		`kubeadm token create --print-join-command --certificate-key "$(kubeadm init phase upload-certs --upload-certs | tail -n 1)"`,
+	}
+}
+
+// nodeOf returns the node of the etcd pod with this name, or the name itself, because kubeadm names members after
+// their nodes.
+func nodeOf(c discover.Cluster, name string) string {
+	at := slices.IndexFunc(c.Pods, func(p discover.Pod) bool { return p.Name == name || p.Node == name })
+	if at < 0 {
+		return name
+	}
+	return c.Pods[at].Node
+}

@@ -1,0 +1,209 @@
+package maintain
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain/replace"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+// onlySSH reports whether etcd is reached through the hosts of --ssh, because they include members that stay.
+func onlySSH(l cli.Line) bool {
+	return l.Has("ssh") && strings.Count(l.Value("ssh"), ",") >= max(1, len(l.Args)) && !cli.NamesNodes(l) && !l.Has("endpoints on-node etcd")
+}
+
+// runBySSH replaces members on their machines.
+func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (err error) {
+	if err := o.Complete(nil); err != nil {
+		return err
+	}
+	c := &connect.Cluster{Cluster: discover.Cluster{Name: "main"}, Transport: connect.Direct}
+	place := "the etcd on " + strings.Join(o.ssh, ", ")
+	if !onlySSH(o.Line()) {
+		o.AskOthers = true // the plan depends on every member
+		c, err = o.ConnectToChange(ctx, o.UpkeepFlags, "change the members of", o.ownersWayInPlace)
+		if err != nil {
+			return o.explainUnreached(err)
+		}
+		defer func() { err = errors.Join(err, c.Close()) }()
+		if c.Name == "events" {
+			return cli.WithHints(errors.New("nothing was changed: --ssh replaces only a machine's main etcd, not the one for Events"), replace.ByHand)
+		}
+		place = o.Place(c)
+	}
+	machines, failed := o.openMachines(ctx, c, names)
+	if len(machines) == 0 {
+		return failed
+	}
+	for _, m := range machines {
+		defer m.Close()
+		if onlySSH(o.Line()) {
+			c.Members = append(c.Members, &connect.Member{Source: m.Source()})
+		}
+	}
+	overview, err := c.Observe(ctx, o.Timeout)
+	if err != nil {
+		return err
+	}
+	o.guard.Removes(names, true)
+	if err := o.guard.Check(ctx, &o.Target, c, overview); err != nil {
+		return err
+	}
+	sources, strangers := etcd.WithoutStrangers(c.Sources(), overview)
+	if len(strangers) > 0 {
+		overview = etcd.Observe(ctx, sources, o.Timeout)
+	}
+	engine := &replace.Cluster{Sources: sources, Force: o.how.Force, Timeout: o.Timeout, Wait: o.wait, Progress: o.showProgress}
+	engine.Machines, err = replace.Match(overview, machines, names)
+	if err != nil {
+		return cmp.Or(failed, err)
+	}
+	if failed != nil {
+		o.Warn(warning.Advisory("%v", failed))
+	}
+	done := &replacement{Cluster: c.Name, Namespace: c.Namespace, machines: engine.Machines}
+	done.Plan, err = engine.Plan(ctx, o.guard.Marked(overview))
+	if err != nil {
+		return err
+	}
+	for _, name := range strangers {
+		done.Plan.Warnings = append(done.Plan.Warnings, warning.Advisory("%s runs as another cluster; what was written there is lost to this one", name))
+	}
+	return o.proposeBySSH(ctx, engine, done, place)
+}
+
+// ownersWayInPlace lets a service's member be replaced on its machine, because that changes no inventory.
+func (o *memberReplaceOptions) ownersWayInPlace(c discover.Cluster) (how string, only bool) {
+	o.found = c
+	return c.Owner.Advice, c.Owner.Managed && !node.EtcdService.Runs(c.Distro)
+}
+
+func (o *memberReplaceOptions) explainUnreached(err error) error {
+	if system := distro.Of(o.found.Distro); system.AddsOwnMembers() {
+		return cli.WithHints(fmt.Errorf("nothing was changed: %s adds its members itself, so --ssh can't replace one", system.Name()), replace.ByHand)
+	}
+	if _, owned := o.ownersWayInPlace(o.found); !owned && !o.OnNode && len(o.URLs) == 0 {
+		o.Noticef("note: if --ssh names the machines of all members, this command needs no Kubernetes")
+	}
+	return err
+}
+
+// openMachines returns the hosts of --ssh that have an etcd, and why the others can't be used. {node} stands for the nodes of
+// the named members.
+func (o *memberReplaceOptions) openMachines(ctx context.Context, c *connect.Cluster, names []string) ([]*replace.Machine, error) {
+	var pods []discover.Pod
+	if cli.NamesNodes(o.Line()) {
+		overview := etcd.Observe(ctx, c.Sources(), o.Timeout)
+		for _, name := range names {
+			view, _ := maintain.FindMember(overview, name) // an earlier run may have removed it
+			pods = append(pods, discover.Pod{Node: cmp.Or(view.Node, nodeOf(c.Cluster, cmp.Or(view.Name, name)))})
+		}
+	}
+	targets := o.ssh.Targets(o.Session, pods)
+	slices.SortFunc(targets, func(a, b node.Target) int { return strings.Compare(a.Name, b.Name) })
+	targets = slices.CompactFunc(targets, func(a, b node.Target) bool { return a.Name == b.Name })
+	if len(targets) == 0 {
+		return nil, cli.WithHint(errors.New("the names for {node} are not known"), "name the machine: %s", rerun.Set("--ssh", rerun.Login))
+	}
+	user, password, err := o.Login()
+	if err != nil {
+		return nil, err
+	}
+	program, err := o.Builds().Load(ctx, o.NodeProgram(o.Program), nil)
+	if err != nil {
+		return nil, err
+	}
+	var telling sync.Mutex
+	machines, failed := replace.Open(ctx, targets, program, etcd.Options{Username: user, Password: password, Logger: o.Log}, func(text string) {
+		telling.Lock()
+		defer telling.Unlock()
+		o.Noticef("%s", text)
+	})
+	switch err = errors.Join(failed...); {
+	case err == nil || ctx.Err() != nil || node.CannotRun(err):
+		return machines, err
+	case errors.As(err, new(*replace.MachineError)):
+		return machines, cli.WithHints(err, replace.ByHand)
+	}
+	unreached := slices.IndexFunc(targets, func(t node.Target) bool {
+		return !slices.ContainsFunc(machines, func(m *replace.Machine) bool { return m.Login == t.Name })
+	})
+	hinted, _ := errors.AsType[*cli.HintedError](cli.LoginHint(err, targets[unreached]))
+	return machines, cli.WithHints(err, append(hinted.Hints, command.Textf("if the machine is gone, %s", replace.ByHand))...)
+}
+
+// proposeBySSH shows the plan, asks, and runs it.
+func (o *memberReplaceOptions) proposeBySSH(ctx context.Context, engine *replace.Cluster, done *replacement, place string) error {
+	if len(done.Plan.Steps) > 0 {
+		locked := maintain.MemberPlan{Steps: []maintain.MemberStep{done.Plan.Steps[0].MemberStep}}
+		o.refuseIfLocked(ctx, engine.Sources, &locked)
+		done.Plan.Warnings = append(done.Plan.Warnings, locked.Warnings...)
+		done.Plan.Refuse(locked.Refusals...)
+	}
+	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
+	p := cli.Proposal{
+		Result: render.Object{Kind: "MemberChange", Name: done.Cluster, Value: done}, View: func(s *render.Screen) { viewReplacement(s, *done) },
+		Idle: len(done.Plan.Steps) == 0, Refusals: done.Plan.Refusals, NotDone: "not replaced",
+		Question: fmt.Sprintf("replace %s in %s?", strings.Join(done.names(), " and "), place),
+	}
+	if agreed, err := o.Propose(ctx, o.UpkeepFlags, p); !agreed {
+		return err
+	}
+	report, err := engine.Run(ctx, done.Plan)
+	done.Report = &report
+	for _, m := range engine.Machines {
+		done.Kept = append(done.Kept, keptFiles{m.Login, m.Kept})
+	}
+	if err != nil {
+		again := rerun.For(rerun.Each(done.names())...) // an old ID is gone
+		if slices.ContainsFunc(report.Done, func(s replace.Step) bool { return s.Action == maintain.ActionRemove }) {
+			again = again.Without("--force")
+		}
+		done.GoOn = again.With(o.HintFlags)
+	}
+	if errors.As(err, new(*replace.MachineError)) {
+		err = cli.WithHint(err, "find the cause on that machine, as root: %s", command.New(command.Nothing, "status", "--on-node"))
+	}
+	return errors.Join(o.Print(p.Result, p.View), err)
+}
+
+func (o *memberReplaceOptions) showProgress(e replace.Event) {
+	o.showEvent(maintain.MemberEvent{Number: e.Number, Of: e.Of, Waiting: cmp.Or(e.Waiting, e.Step.String())})
+}
+
+// offerSSH returns the advice to let this command do the steps too. It names all members that are down.
+func offerSSH(overview etcd.Overview, lost etcd.MemberView) command.Text {
+	names, words := []string{lost.Argument()}, "to have all steps done on its machine, name that"
+	for _, view := range overview.Members {
+		if lost.Status == nil && view.Member != nil && view.Member.ID != lost.Member.ID && view.Status == nil && !view.NotAsked && !view.Hidden() {
+			names, words = append(names, view.Argument()), "to replace all lost members at once, name the machines of all members"
+		}
+	}
+	line := rerun.For(rerun.Each(names)...).Set("--ssh", rerun.Login).Without("--on-node", "--node-root")
+	if len(names) > 1 {
+		line = line.Without("--force")
+	}
+	return command.Textf("%s: %s", words, line)
+}
+
+// machinesAnswer reports whether the machine of each silent member has refused the connection, and so is switched on.
+func machinesAnswer(overview etcd.Overview) bool {
+	return !slices.ContainsFunc(overview.Members, func(v etcd.MemberView) bool { return v.Status == nil && !errors.Is(v.Err, syscall.ECONNREFUSED) })
+}

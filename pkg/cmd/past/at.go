@@ -1,0 +1,206 @@
+package past
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/serve"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+)
+
+const atExample = `  # List the pods of two minutes ago
+  kubectl etcd at 2m -- kubectl get pods -A
+
+  # Start a shell in which kubectl shows the cluster at 14:03; exit returns to now
+  kubectl etcd at 14:03
+
+  # Look further back than etcd remembers, with an archive
+  kubectl etcd at 1h --archive archive --identity archive-key.txt -- kubectl get deployments -A
+
+  # Look into a snapshot file
+  kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A
+
+  # Serve it for another program: prints the path of a kubeconfig, and runs until Ctrl-C
+  kubectl etcd at 2m --serve`
+
+const atLong = `Runs kubectl, or any other client, against the cluster as it was at an earlier time. It is read-only.
+Without a command it starts a shell.
+
+The time can be a time of day (14:03), an age (1h), a timestamp such as 2026-07-25T14:30:00Z, or an
+etcd revision. etcd itself remembers the last 5 to 10 minutes; an archive reaches further back.`
+
+// atOptions are the options of "kubectl etcd at".
+type atOptions struct {
+	objectOptions
+	serve   bool
+	typed   string   // the moment
+	command []string // empty for a shell
+}
+
+// served is the result of --serve.
+type served struct {
+	Kubeconfig string `json:"kubeconfig"` // its path
+	Revision   int64  `json:"revision"`
+}
+
+// NewAtCommand builds "kubectl etcd at".
+func NewAtCommand(s *cli.Session) *cobra.Command {
+	o := &atOptions{objectOptions: newObjectOptions(s)}
+	c := &cobra.Command{
+		Use: "at TIME|REVISION [-- COMMAND]", Short: "Run kubectl against the cluster as it was earlier",
+		Long: atLong, Example: atExample, Args: cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.complete(args, c.ArgsLenAtDash(), c.Flags().Changed); err != nil {
+				return err
+			}
+			return o.run(c.Context())
+		},
+	}
+	c.Flags().BoolVar(&o.serve, "serve", false, "print the path of a kubeconfig, and serve that time until Ctrl-C")
+	c.Flags().StringVarP(&o.namespace, "namespace", "n", "", "`NAMESPACE` that kubectl uses if the command names none (default from the context)")
+	o.addSource(c.Flags(), "snapshot `FILE` to read; it contains the minutes before it")
+	declareAt(s, c)
+	return c
+}
+
+func (o *atOptions) complete(args []string, dash int, given func(flag string) bool) (err error) {
+	o.typed, o.command = args[0], args[1:]
+	switch {
+	case dash == 0:
+		return cli.RunThis(cli.Usagef("the time is missing: put it before --"), atLine(rerun.Moment, args))
+	case len(o.command) > 0 && dash != 1:
+		if given("all-etcd") { // at has no use for these two, so they were meant for the command
+			o.command = append(o.command, "-A")
+		}
+		if given("output") {
+			o.command = append(o.command, "-o", o.Output)
+		}
+		return cli.RunThis(cli.Usagef("-- is missing between the time and the command"), atLine(rerun.From(&args[0]), o.command).Without("--all-etcd", "--output"))
+	case len(o.command) > 0 && o.serve:
+		return cli.RunThis(cli.Usagef("--serve runs no command: leave out %s", command.Join(o.command)), atLine(rerun.From(&args[0]), nil))
+	}
+	if err := o.completeType(""); err != nil {
+		return err
+	}
+	if o.moment, err = source.ParseMoment(args[0], o.now()); err == nil {
+		err = o.moment.CheckPast()
+	}
+	if err != nil {
+		return cli.RunThis(cli.Usage(err), atLine(rerun.Moment, o.command))
+	}
+	return nil
+}
+
+// atLine returns the user's command line with a moment, and with the command to run then, which may be empty.
+func atLine(moment rerun.Value, argv []string) rerun.Line {
+	if len(argv) == 0 {
+		return rerun.For(moment)
+	}
+	return rerun.For(append([]rerun.Value{moment, rerun.Dash}, rerun.Each(argv)...)...)
+}
+
+func (o *atOptions) run(ctx context.Context) (err error) {
+	// Ctrl-C cancels the search for the revision. After that, it goes to the running command.
+	searching, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	detach := context.AfterFunc(ctx, cancel)
+	namespace, _, err := o.Kube.ToRawKubeConfigLoader().Namespace()
+	if err != nil {
+		return fmt.Errorf("read the context's namespace: %w", err)
+	}
+	if !o.spec.NamesBackup() {
+		var c *connect.Cluster
+		if c, err = o.ConnectToRead(searching, "main"); err != nil {
+			err = o.ArchiveInstead(searching, &o.spec, err)
+		} else {
+			defer func() { err = errors.Join(err, c.Close()) }()
+			err = o.readFrom(searching, c)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	var server *serve.Server
+	state, err := source.Open(searching, o.spec, o.moment, func(state *source.State) (err error) {
+		server, err = serve.Start(searching, serve.Options{
+			Source: state.Source, Revision: state.Revision, Time: state.Time, Prefix: state.Prefix,
+			Name: o.momentName(), Namespace: cmp.Or(o.namespace, namespace),
+		})
+		return err
+	})
+	if errors.Is(err, past.ErrForgotten) && !o.spec.NamesBackup() {
+		return cli.WithHint(err, "etcd remembers 5 to 10 minutes; an archive reaches further back: %s", rerun.Set("--archive", rerun.Location))
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, server.Close(), state.Close()) }()
+	if o.serve {
+		o.Endless = true
+		result := render.Object{Kind: "ServedState", Name: server.Name, Value: served{server.Kubeconfig(), server.Revision}}
+		if err := o.Print(result, func(s *render.Screen) { s.Line(render.Cell{Text: server.Kubeconfig()}) }); err != nil {
+			return err
+		}
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	detach()
+	child, err := server.Command(o.command...)
+	if err != nil {
+		return err
+	}
+	if len(o.command) == 0 {
+		o.NoticeWrapped("this shell sees the cluster as it was at %s, revision %d; to leave it, type: exit", server.Name, server.Revision)
+	}
+	child.Stdin, child.Stdout, child.Stderr = o.In, o.Out, o.ErrOut
+	code, err := server.Run(child)
+	if err == nil && code != 0 {
+		return cli.ExitWith(code)
+	}
+	if errors.Is(err, exec.ErrNotFound) && len(o.command) > 0 && o.command[0] != "kubectl" {
+		return cli.WithHint(err, "after -- comes a whole command; for one of kubectl's: %s", atLine(rerun.From(&o.typed), append([]string{"kubectl"}, o.command...)))
+	}
+	return err
+}
+
+// readFrom makes the running etcd the source.
+func (o *atOptions) readFrom(ctx context.Context, c *connect.Cluster) error {
+	if types := inOtherEtcds(c); len(types) > 0 {
+		o.Noticef("note: this does not show %s, which are in another etcd; to see only those, add --etcd with its name, such as --etcd events", strings.Join(types, ", "))
+	}
+	live, err := readerOf(ctx, &o.Target, c)
+	if err != nil {
+		return err
+	}
+	if prefix := collect.KeyPrefix(c); prefix != "" && o.spec.Prefix == "" {
+		o.spec.Prefix = strings.TrimSuffix(prefix, "/") + "/"
+	}
+	o.AddEtcd(&o.spec, c, live)
+	return nil
+}
+
+// momentName returns what the shell's prompt calls the moment.
+func (o *atOptions) momentName() string {
+	switch at := o.moment.Time(); {
+	case at.IsZero():
+		return fmt.Sprintf("revision %d", o.moment.Revision())
+	case o.now().Sub(at) >= 24*time.Hour:
+		return at.Local().Format(time.DateTime)
+	default:
+		return at.Local().Format(time.TimeOnly)
+	}
+}

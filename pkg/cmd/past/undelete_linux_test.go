@@ -1,0 +1,105 @@
+package past
+
+import (
+	"bufio"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+func TestUndeleteWrapsItsNotes(t *testing.T) {
+	inner, outer := clitest.OpenTerminal(t)
+	s, _, _ := clitest.NewSession(map[string]string{"COLUMNS": "60"})
+	s.ErrOut = inner
+	u := &undeleter{undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), yes: true}, cluster: &connect.Cluster{}}
+	if err := u.ask(t.Context(), &undelete.Plan{Objects: make([]undelete.Object, 1), DeletedAt: new(time.Now())}); err != nil {
+		t.Fatal(err)
+	}
+	s.Noticef("end")
+	notes := 0
+	for lines := bufio.NewScanner(outer); lines.Scan() && lines.Text() != "end"; {
+		notes += strings.Count(lines.Text(), "note:")
+		if len(lines.Text()) > 60 {
+			t.Errorf("too long: %s", lines.Text())
+		}
+	}
+	if notes != 2 {
+		t.Errorf("%d notes, want 2", notes)
+	}
+}
+
+// A wait changes volumes, and may remove objects.
+func TestNoAfterAWait(t *testing.T) {
+	for want, waited := range map[string]*undelete.Waited{"cancelled; nothing was changed": nil, "cancelled; nothing was brought back": {}} {
+		inner, outer := clitest.OpenTerminal(t)
+		s, _, _ := clitest.NewSession(nil)
+		s.In, s.ErrOut = inner, inner
+		if _, err := outer.WriteString("n\n"); err != nil {
+			t.Fatal(err)
+		}
+		u := &undeleter{undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s)}, cluster: &connect.Cluster{}, waited: waited}
+		if err := u.ask(t.Context(), &undelete.Plan{Objects: make([]undelete.Object, 1)}); err == nil || err.Error() != want {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+}
+
+// "helm uninstall", and then "kubectl delete namespace".
+func TestEarlierDeletionsAreOffered(t *testing.T) {
+	t.Parallel()
+	for _, answer := range []string{"y", "n"} {
+		for _, args := range []string{"ns/shop", "ns/shop clusterrole/named"} {
+			t.Run(answer+" "+args, func(t *testing.T) {
+				s := newStage(t)
+				with, before := []string{"configmaps/shop/settings", "namespaces/shop", "clusterroles/named"}, []string{"deployments/shop/web", "replicasets/shop/web-1"}
+				for _, path := range append(before[:1:1], with...) {
+					s.put(path)
+				}
+				s.put(before[1], ownedBy(before[0]))
+				s.remove(before...)
+				s.mark("namespaces/shop")
+				s.remove(with...)
+				inner, outer := clitest.OpenTerminal(t)
+				session, out, _ := clitest.NewSession(s.environment)
+				session.In, session.ErrOut = inner, inner
+				if _, err := outer.WriteString(answer + "\ny\n"); err != nil {
+					t.Fatal(err)
+				}
+				line := append(strings.Fields("undelete --wait 0 "+args), s.reach...)
+				if code := session.Execute(t.Context(), cli.NewRoot(session, NewUndeleteCommand(session)), line); (code == 0) != (answer == "y") {
+					t.Errorf("exit code %d:\n%s", code, out)
+				}
+				s.want(true, with[:2]...)
+				s.want(answer == "y", before...)
+			})
+		}
+	}
+}
+
+func TestWiderPlanStillNamesWhatIsMissing(t *testing.T) {
+	s := newStage(t)
+	s.put("namespaces/shop")
+	s.put("deployments/shop/web")
+	s.remove("deployments/shop/web", "namespaces/shop")
+	file := filepath.Join(s.home, "app.json")
+	inner, outer := clitest.OpenTerminal(t)
+	_, err := outer.WriteString("y\ny\n")
+	if err := errors.Join(err, os.WriteFile(file, []byte(s.value("namespaces/shop")+s.value("clusterroles/unknown")), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	session, out, _ := clitest.NewSession(s.environment)
+	session.In, session.ErrOut = inner, inner
+	line := append([]string{"undelete", "--wait", "0", "--manifest", file}, s.reach...)
+	if code := session.Execute(t.Context(), cli.NewRoot(session, NewUndeleteCommand(session)), line); code != 1 || !strings.Contains(out.String(), "unknown is missing") {
+		t.Errorf("exit code %d:\n%s", code, out)
+	}
+	s.want(true, "deployments/shop/web")
+}

@@ -1,0 +1,140 @@
+package past
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// choosing has the options that choose objects of any types.
+type choosing struct {
+	since, until string
+	manifests    []string
+	recursive    bool
+	all          bool
+	unreadFiles  []string // see undeletion
+
+	several     bool // they are in use
+	lists       bool // nothing is chosen, so the deletions are listed
+	first, last source.Moment
+	filter      undelete.Filter
+}
+
+// wantsSeveral reports whether the command line means more than objects of one type.
+func (o *undeleteOptions) wantsSeveral(args []string) bool {
+	if len(args) == 0 || o.since != "" || o.until != "" || len(o.manifests) > 0 || o.all {
+		return true
+	}
+	kind, _, named := strings.Cut(args[0], "/")
+	return !named && strings.Contains(kind, ",") || named && o.labels == "" && slices.ContainsFunc(args[1:], func(arg string) bool {
+		other, _, named := strings.Cut(arg, "/")
+		return named && other != kind
+	})
+}
+
+func (o *undeleteOptions) completeSeveral(ctx context.Context, args []string) (err error) {
+	o.several, o.lists = true, len(args)+len(o.manifests) == 0 && o.since == "" && o.until == ""
+	switch {
+	case o.lists && o.yes:
+		return cli.AgainWithout(cli.Usagef("--yes needs to know what comes back: first list what was deleted"), "--yes")
+	case o.at != "" && (o.since != "" || o.until != ""):
+		return cli.AgainWithout(cli.Usagef("--at can't be combined with --since or --until: leave it out"), "--at")
+	case len(args) > 0 && len(o.manifests) > 0:
+		return cli.AgainWithout(cli.Usagef("--manifest names the objects: leave out %q", args[0]), args...)
+	}
+	if err := o.completeType(""); err != nil {
+		return err
+	}
+	if o.first = o.moment; o.at == "" {
+		if o.first, err = o.EarlierFlag("--since", o.since, o.now()); err != nil {
+			return err
+		}
+	}
+	if o.last, err = o.EarlierFlag("--until", o.until, o.now()); err != nil {
+		return err
+	}
+	o.filter = undelete.Filter{Labels: o.selector.Labels, All: o.all, Releases: len(o.manifests) > 0, Cancels: !o.throughAPI}
+	if len(args)+len(o.manifests) == 0 {
+		o.filter.Namespace = o.namespace
+		return nil
+	}
+	namespace := o.namespace
+	if namespace == "" {
+		namespace, _, err = o.Kube.ToRawKubeConfigLoader().Namespace()
+		if err != nil && o.HasKubeconfig() && !o.everywhere { // with --endpoints, there may be none
+			return cli.WithHint(fmt.Errorf("read the context's namespace: %w", err), "fix the kubeconfig, or name the namespace with -n")
+		}
+	}
+	if namespace = cmp.Or(namespace, metav1.NamespaceDefault); len(args) == 0 {
+		o.filter.Names, err = o.readManifests(ctx, namespace)
+		return err
+	}
+	if o.everywhere {
+		namespace = ""
+	}
+	o.filter.Names, err = parseNames(args, namespace)
+	return err
+}
+
+// parseNames reads TYPE/NAME..., TYPES NAME..., or TYPES for all their objects. TYPES has commas between them.
+func parseNames(args []string, namespace string) (names []undelete.Name, err error) {
+	kinds, _, named := strings.Cut(args[0], "/")
+	whole := !named && len(args) == 1
+	if !named && !whole {
+		args = args[1:]
+	}
+	for _, arg := range args {
+		name := arg
+		if named || whole {
+			kinds, name, _ = strings.Cut(arg, "/")
+		}
+		for kind := range strings.SplitSeq(strings.ToLower(kinds), ",") {
+			if kind == "" || name == "" && !whole || strings.Contains(name, "/") {
+				return nil, cli.Usagef("%q is not TYPE/NAME, such as namespace/shop", arg).Hint("run this: %s", rerun.For(rerun.Object))
+			}
+			names = append(names, undelete.Name{Type: schema.ParseGroupResource(kind), Namespace: namespace, Name: name})
+		}
+	}
+	return names, nil
+}
+
+// resolveNames gives those names a key whose type is built in, or known to the API server. The others' types may be among
+// the deleted objects.
+func (o *undeleteOptions) resolveNames(ctx context.Context, prefix string, names []undelete.Name) ([]undelete.Name, error) {
+	type resolved struct {
+		resource   schema.GroupResource
+		namespaced bool
+		err        error
+	}
+	types := map[schema.GroupResource]resolved{}
+	for i, name := range names {
+		t, known := types[name.Type]
+		if !known {
+			t.resource, t.namespaced, t.err = o.resourceOf(ctx, name.Type)
+			types[name.Type] = t
+		}
+		if errors.Is(t.err, errAggregated) && len(o.manifests) == 0 { // the rest of a manifest comes back
+			return nil, t.err
+		}
+		if t.err != nil || t.namespaced && name.Namespace == "" && name.Name != "" {
+			continue
+		}
+		if !t.namespaced {
+			names[i].Namespace = ""
+		}
+		names[i].Key = undelete.NewTarget(prefix, t.resource.Group, registry.Object{Resource: t.resource.Resource, Namespace: names[i].Namespace, Name: name.Name}).Key()
+	}
+	return names, ctx.Err()
+}

@@ -1,0 +1,107 @@
+package past
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// The check after the write ends with a result for each answer of the API server.
+func TestUndeleteChecksThatObjectsStay(t *testing.T) {
+	t.Parallel()
+	live := past.Live{Client: etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)}
+	target := undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
+	etcdtest.Put(t, live.Raw(), target.Key(), string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "shop"}})))
+	const list = `{"apiVersion":"meta.k8s.io/v1","kind":"PartialObjectMetadataList","items":[%s]}`
+	for _, test := range []struct {
+		status       int
+		answer, want string
+	}{
+		{http.StatusOK, fmt.Sprintf(list, `{"metadata":{"name":"shop"}}`), "that they stay; Ctrl-C ends only this check\ndone: the objects are still there\n"},
+		{http.StatusOK, fmt.Sprintf(list, ""), "error: 1 object deleted again: namespaces shop\nhint: unless they were deleted on purpose"},
+		{http.StatusForbidden, "{}", "the check looks into etcd, because the API server can't show the objects: list namespaces"},
+	} {
+		answers := map[string]string{
+			"/api": `{"versions":["v1"]}`, "/apis": "{}", "/api/v1/namespaces": test.answer,
+			"/api/v1": `{"groupVersion":"v1","resources":[{"name":"namespaces","kind":"Namespace"}]}`,
+		}
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			if r.URL.Path == "/api/v1/namespaces" {
+				w.WriteHeader(test.status)
+			}
+			_, _ = fmt.Fprint(w, answers[r.URL.Path])
+		}))
+		defer server.Close()
+		kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
+		_, err := live.Raw().Delete(t.Context(), target.Key())
+		if err = errors.Join(err, os.WriteFile(kubeconfig, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		s, out, errOut := clitest.NewSession(nil)
+		s.Kube.KubeConfig, s.Kube.APIServer, s.Kube.CacheDir = &kubeconfig, &server.URL, new(t.TempDir())
+		client := fake.NewClientset() // its garbage collector deletes at once
+		client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) { return true, &corev1.ConfigMap{}, nil })
+		u := &undeleter{
+			undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), wait: time.Millisecond},
+			cluster:         &connect.Cluster{Kubernetes: &connect.Kubernetes{Client: client}}, client: live, then: live, target: target, mode: undelete.Direct, core: client.CoreV1(),
+		}
+		plan, err := u.firstPlan(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, failure := clitest.RunError(t.Context(), u.bringBack(t.Context(), plan))
+		if strings.Contains(out.String(), "namespace shop is back") == strings.HasPrefix(test.want, "error") || !strings.Contains(errOut.String()+failure, test.want) {
+			t.Errorf("want %q:\n%s%s%s", test.want, out, errOut, failure)
+		}
+	}
+}
+
+// Types in another etcd are named before the question, except those that never come back.
+func TestUndeleteNamesOtherEtcds(t *testing.T) {
+	server := discover.APIServer{EtcdOverrides: map[string][]string{"/events": nil, "batch/jobs": nil}}
+	k := &connect.Kubernetes{Found: discover.Found{APIServers: []discover.APIServer{server}}}
+	s, _, errOut := clitest.NewSession(nil)
+	u := &undeleter{
+		undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), yes: true},
+		cluster:         &connect.Cluster{Cluster: discover.Cluster{Name: "main"}, Kubernetes: k},
+	}
+	err := u.ask(t.Context(), &undelete.Plan{Target: undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})})
+	if said := errOut.String(); err != nil || !strings.Contains(said, "jobs") || strings.Contains(said, "events") {
+		t.Errorf("%v: %s", err, said)
+	}
+}
+
+// The kubeconfig's server must not stand for all of k3s's. An empty list means a pause, and nil that none runs.
+func TestUndeletePausesForAPIServersWithoutPods(t *testing.T) {
+	s, _, _ := clitest.NewSession(nil)
+	s.Kube.KubeConfig, s.Kube.APIServer = new(os.DevNull), new("https://api.invalid")
+	o := newObjectOptions(s)
+	for pod, want := range map[string]int{"": 0, "kube-apiserver-node0": 1} {
+		found := discover.Found{APIServers: []discover.APIServer{{Pod: pod, Node: "node0", URL: "https://node0.invalid:6443"}}}
+		if servers, err := o.servers(&connect.Kubernetes{Found: found}); err != nil || servers == nil || len(servers) != want {
+			t.Errorf("pod %q: %v, %v", pod, servers, err)
+		}
+	}
+}

@@ -1,0 +1,26 @@
+package past
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+func TestAnUndeleteWithAShortfallIsIncomplete(t *testing.T) {
+	for want, said := range map[result]warning.Warning{
+		resultOK: warning.Advisory("it was slow"), resultIncomplete: warning.Shortfall("changes may be missing"),
+	} {
+		s, out, _ := clitest.NewSession(nil)
+		o := &undeleteOptions{}
+		o.Target = cli.NewTarget(s)
+		s.Warn(said)
+		err := o.print(undeletion{Plan: &undelete.Plan{}, Outcome: &undelete.Outcome{}})
+		if err != nil || !strings.HasPrefix(out.String(), string(want)+": ") {
+			t.Errorf("after %q: %v\n%s", said, err, out)
+		}
+	}
+}

@@ -1,0 +1,272 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+// rebuildFlags are the flags of "kubectl etcd recover --rebuild".
+type rebuildFlags struct {
+	wanted                       bool
+	files, name, address, socket string
+}
+
+func (f *rebuildFlags) add(flags *pflag.FlagSet) {
+	flags.BoolVar(&f.wanted, "rebuild", false, "make one bare machine the control plane, after losing the old one")
+	flags.StringVar(&f.files, "node-files", "", "with --rebuild: tar `FILE` of an old node's /etc/kubernetes")
+	flags.StringVar(&f.name, "node-name", "", "with --rebuild: `NAME` of the new node (default the machine's host name)")
+	flags.StringVar(&f.address, "node-address", "", "with --rebuild: `IP` address of the new node (default the one nearest to the old nodes)")
+	flags.StringVar(&f.socket, "cri-socket", "", "with --rebuild: `SOCKET` of the container runtime (default the one that the machine has)")
+}
+
+// completeRebuild refuses flags that don't go together.
+func (o *recoverOptions) completeRebuild() error {
+	_, badAddress := netip.ParseAddr(o.rebuild.address)
+	switch f := o.rebuild; {
+	case !f.wanted:
+		return nil
+	case o.Survivor:
+		return cli.AgainWithout(cli.Usagef("leave out --from-this-node: a bare machine has no data of its own"), "--from-this-node")
+	case len(o.Lost) > 0:
+		return cli.AgainWithout(cli.Usagef("leave out --lost: with --rebuild, all old members count as lost"), "--lost")
+	case o.onNode == (len(o.ssh) > 0), len(o.ssh) > 1, strings.Contains(strings.Join(o.ssh, ""), "{node}"):
+		return cli.RunThis(cli.Usagef("--rebuild needs exactly one machine in --ssh, or --on-node on that machine; more nodes join afterwards"),
+			rerun.Set("--ssh", rerun.Login).Without("--on-node"))
+	case f.address != "" && badAddress != nil:
+		return cli.RunThis(cli.Usagef("--node-address %q is not an IP address", f.address), rerun.Set("--node-address", rerun.IP))
+	case !o.source.hasSource() && len(o.source.Identities) > 0:
+		return noMoment()
+	case !o.source.hasSource():
+		return cli.Usagef("the backup to rebuild from is missing").Hints(
+			command.Textf("from the agent's archive, with its key file: %s", rerun.Set("--identity", rerun.File).Add("--latest")),
+			command.Textf("or from a snapshot, with a tar file of an old node's keys: %s", rerun.Set("--from-file", rerun.File).Set("--node-files", rerun.File)))
+	}
+	return nil
+}
+
+// runRebuild is recover --rebuild. It uses no kubeconfig: that cluster is gone, and another one must not be asked.
+func (o *recoverOptions) runRebuild(ctx context.Context) error {
+	if !o.source.spec.NamesArchive() && o.source.spec.NamesBackup() && o.rebuild.files == "" {
+		return o.notForKubeadm(ctx, cli.Usagef("this backup has only etcd's data, and --rebuild also needs an old node's keys and manifests").Hint(
+			"pass a tar file of its /etc/kubernetes: %s", rerun.Set("--node-files", rerun.File)))
+	}
+	given, err := o.givenFiles()
+	if err != nil {
+		return err
+	}
+	switch spec := o.source.spec; {
+	case spec.NamesDataDir(): // saved from an old machine; complete has required --on-node
+		if o.file, err = source.Snapshot(ctx, spec, o.source.moment, restore.WorkDir(node.Home)); err == nil {
+			o.file.ID = absolute(spec.DataDir + spec.Path) // one of them is empty
+		}
+	case o.source.fromFile != "":
+		o.file, err = source.ForNode(ctx, spec, o.source.moment)
+	default:
+		err = missingArchive(o.FindArchiveByKey(ctx, &o.source.spec))
+	}
+	if err != nil {
+		return err
+	}
+	if o.file != nil {
+		defer o.file.Close() //nolint:errcheck // only read
+		o.warnOf(o.file.File.Warnings)
+	}
+	machine, err := o.openMachine(ctx)
+	if err != nil {
+		return err
+	}
+	request := rebuild.Request{
+		Options: o.Options, Backup: strings.TrimSpace(o.request().ID() + " " + o.source.spec.Archive.Name),
+		Name: o.rebuild.name, Address: o.rebuild.address, Socket: o.rebuild.socket,
+	}
+	if machine.Stage != rebuild.Bare {
+		return o.explainRebuild(o.resumeRebuild(ctx, machine, request))
+	}
+	return o.explainRebuild(o.startRebuild(ctx, machine, request, given))
+}
+
+// givenFiles returns the files of --node-files, or nil.
+func (o *recoverOptions) givenFiles() ([]rebuild.Candidate, error) {
+	if o.rebuild.files == "" {
+		return nil, nil
+	}
+	file, err := os.Open(o.rebuild.files)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close() //nolint:errcheck // only read
+	plain, err := o.Decrypted(o.source.ArchiveFlags, file)
+	if err != nil {
+		return nil, err
+	}
+	set, err := nodefiles.ReadTar(plain)
+	if err != nil {
+		return nil, cli.WithHint(fmt.Errorf("%w: read %s: %w", recover.ErrRefused, o.rebuild.files, err),
+			"pass a tar file of an old node's /etc/kubernetes, without tmp and recover: %s", rerun.Set("--node-files", rerun.File))
+	}
+	return rebuild.GivenFiles(o.rebuild.files, set), nil
+}
+
+func (o *recoverOptions) openMachine(ctx context.Context) (*rebuild.Machine, error) {
+	if o.onNode && os.Geteuid() != 0 {
+		return nil, cli.WithHint(fmt.Errorf("%w: --rebuild with --on-node needs root", recover.ErrRefused), "become root, and run this again: %s", cli.SameAgain)
+	}
+	program, err := o.Builds().Load(ctx, o.NodeProgram(o.program), nil)
+	if err != nil {
+		return nil, err
+	}
+	target := node.Target{Name: "this machine", Shell: node.Local}
+	if !o.onNode {
+		target = o.ssh.Targets(o.Session, nil)[0]
+	}
+	machine, err := rebuild.Open(ctx, target, program, o.progress())
+	if err != nil && !o.onNode && ctx.Err() == nil && !node.CannotRun(err) {
+		return nil, cli.LoginHint(err, target)
+	}
+	return machine, err
+}
+
+func (o *recoverOptions) startRebuild(ctx context.Context, machine *rebuild.Machine, request rebuild.Request, given []rebuild.Candidate) (err error) {
+	if err := o.source.moment.CheckClock(machine.Ahead()); err != nil {
+		return err
+	}
+	o.Noticef("reading the backup, to find the node files that fit it")
+	var backup *rebuild.Backup
+	if o.file != nil {
+		backup, err = rebuild.ReadFile(ctx, o.file, given, o.source.now())
+	} else if o.archive, err = source.PlanArchive(ctx, o.source.spec, o.source.moment); err == nil {
+		defer o.archive.Close() //nolint:errcheck // only read
+		request.Highest = o.archive.Highest
+		backup, err = rebuild.ReadArchive(ctx, o.archive, o.source.spec.Scratch, given, o.source.now())
+	}
+	if errors.As(err, new(*rebuild.Rejection)) {
+		return o.notForKubeadm(ctx, err)
+	}
+	if err != nil {
+		return err
+	}
+	plan, err := rebuild.NewPlan(machine.Survey, backup, request)
+	if err != nil {
+		return err
+	}
+	o.Noticef("checking the machine, and that no old node answers")
+	if err := machine.Check(ctx, plan, request); err != nil {
+		return err
+	}
+	o.warnOfMovedPods(&recover.Review{EncryptedPods: plan.EncryptedPods()})
+	if err := o.printRebuildPlan(ctx, plan); err != nil || o.dryRun {
+		return err
+	}
+	question := fmt.Sprintf("%s becomes the control plane, and all changes after the backup are lost. The old control plane must never start again. Continue?", plan.Node)
+	if err := o.Agreed(ctx, question, o.yes); err != nil {
+		return err
+	}
+	proof, err := machine.Start(ctx, plan, request, func(ctx context.Context, to *recover.Remote) (*recover.Review, error) {
+		review, err := o.send(ctx, to, o.archive)
+		if err == nil {
+			o.compareAgents(ctx, review, to.Look, o.archive)
+		}
+		return review, err
+	})
+	if err != nil {
+		return err
+	}
+	return o.concludeRebuild(ctx, machine, proof)
+}
+
+// resumeRebuild goes on with the machine's own rebuild. The backup isn't read: its moment may mean another state by now.
+func (o *recoverOptions) resumeRebuild(ctx context.Context, machine *rebuild.Machine, request rebuild.Request) error {
+	earlier := machine.Earlier
+	switch same := earlier.Continues(request); {
+	case !same && machine.Stage == rebuild.UnderWay:
+		return cli.WithHints(fmt.Errorf("%w: another rebuild of %s is under way, to revision %d", recover.ErrRefused, earlier.Node, earlier.Revision),
+			command.Textf("to go on with that one: %s", o.sameMachine()), command.Textf("to give it up: %s", o.sameMachine("undo")))
+	case !same:
+		return cli.WithHints(fmt.Errorf("%w: %s is already a control plane, which another command has rebuilt from revision %d", recover.ErrRefused, earlier.Node, earlier.Revision),
+			command.Textf("to restore this backup there: %s", withoutRebuild), command.Textf("to start again with a bare machine, run there first: kubeadm reset"))
+	case machine.Stage == rebuild.UnderWay:
+		o.Noticef("the rebuild of %s from revision %d is under way", earlier.Node, earlier.Revision)
+	default:
+		o.Noticef("%s was already rebuilt from revision %d, so no backup is restored; checking the result", earlier.Node, earlier.Revision)
+	}
+	if o.dryRun {
+		return o.Print(render.Object{Kind: "RebuildPlan", Name: earlier.Node, Value: earlier}, cli.NothingChanged)
+	}
+	proof, err := machine.Resume(ctx, request)
+	if err != nil {
+		return err
+	}
+	return o.concludeRebuild(ctx, machine, proof)
+}
+
+var withoutRebuild = rerun.Without("--rebuild", "--node-files", "--node-name", "--node-address", "--cri-socket", "--yes")
+
+// sameMachine is sameWay, also for --on-node.
+func (o *recoverOptions) sameMachine(args ...string) command.Command {
+	if o.onNode {
+		return o.sameWay(append(args, "--on-node")...)
+	}
+	return o.sameWay(args...)
+}
+
+func (o *recoverOptions) concludeRebuild(ctx context.Context, machine *rebuild.Machine, proof *recover.Proof) error {
+	result, err := machine.Conclude(ctx, proof)
+	if err != nil {
+		return cli.WithHint(err, "to see the result, run this again: %s", cli.SameAgain)
+	}
+	if o.source.gaps != nil { // the archive may have known more
+		result.Proof.Agents = o.source.gaps
+	}
+	err = o.Print(render.Object{Kind: "Rebuild", Name: result.Node, Value: result}, func(s *render.Screen) { viewRebuilt(s, result, o.KubeFlags()) })
+	if err == nil && len(result.Proof.Problems) > 0 {
+		err = cli.ExitWith(cli.ExitFindings)
+	}
+	return err
+}
+
+// explainRebuild adds the next steps to an error.
+func (o *recoverOptions) explainRebuild(err error) error {
+	var (
+		refusal    *rebuild.Refusal
+		rejection  *rebuild.Rejection
+		unfinished *rebuild.UnfinishedError
+		again      = command.Textf("then run this again: %s", cli.SameAgain)
+	)
+	switch {
+	case errors.Is(err, context.Canceled):
+	case errors.As(err, &refusal) && refusal.Choose != 0:
+		return cli.WithHint(err, "choose one: %s", map[rebuild.Choice]rerun.Line{
+			rebuild.ChooseName:    rerun.Set("--node-name", rerun.NodeName),
+			rebuild.ChooseAddress: rerun.Set("--node-address", rerun.IP),
+			rebuild.ChooseSocket:  rerun.Set("--cri-socket", rerun.Socket),
+		}[refusal.Choose])
+	case refusal != nil:
+		return cli.WithHints(err, command.Textf("%s", refusal.Next), again)
+	case errors.As(err, &rejection) && strings.Contains(rejection.Next, "--node-files"):
+		return cli.WithHint(err, "%s: %s", rejection.Next, rerun.Set("--node-files", rerun.File))
+	case rejection != nil:
+		return cli.WithHint(err, "%s", rejection.Next)
+	case errors.Is(err, recover.ErrReturned):
+		return cli.WithHints(err, command.Textf("on the machine, find the cause in /var/log/pods, or in the kubelet's log: journalctl -u kubelet"), again)
+	case errors.As(err, &unfinished) && !errors.As(err, new(*recover.ObstacleError)):
+		return cli.WithHint(err, "remove the cause, then run this again: %s", cli.SameAgain)
+	}
+	return err
+}

@@ -1,0 +1,183 @@
+package restore
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+// Whatever is restored becomes a snapshot file on the node first.
+func TestRecoverFetches(t *testing.T) {
+	t.Parallel()
+	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
+	client, dir := c.Open(0).Raw(), t.TempDir()
+	etcdtest.Put(t, client, "/registry/configmaps/default/a", "{}")
+	then, err := client.Get(t.Context(), "x")
+	if err != nil {
+		t.Fatal(err)
+	}
+	etcdtest.Put(t, client, "/registry/configmaps/default/b", "{}")
+	file, archive := filepath.Join(dir, "whole.db"), filepath.Join(dir, "archive")
+	for _, line := range []string{"backup -f " + file, "backup --no-encryption --archive-name c --archive " + archive} {
+		if code, out, errOut := upkeep(t.Context(), line, reach); code != cli.ExitOK {
+			t.Fatalf("%s: %s%s", line, out, errOut)
+		}
+	}
+	for _, test := range []struct {
+		source restoreOptions
+		want   int64
+	}{
+		{restoreOptions{fromFile: file, momentFlags: momentFlags{toRevision: then.Header.Revision}}, then.Header.Revision},
+		{restoreOptions{ArchiveFlags: cli.ArchiveFlags{Location: archive}, momentFlags: momentFlags{latest: true}}, then.Header.Revision + 1},
+	} {
+		s, _, errOut := clitest.NewSession(nil)
+		o := &recoverOptions{Session: s, source: test.source, Options: recover.Options{Node: &recover.Node{DataDir: dir}}}
+		o.source.Target, o.source.now, o.source.outDir = cli.NewTarget(s), time.Now, filepath.Join(dir, "restored")
+		path := filepath.Join(t.TempDir(), "recover", "snapshot.db")
+		if err := errors.Join(o.complete(nil), o.fetch(t.Context(), path)); err != nil {
+			t.Fatalf("%v\n%s", err, errOut)
+		}
+		if got, err := snapshot.Open(t.Context(), path); err != nil || got.Contents.Revision != test.want || o.Snapshot != path {
+			t.Errorf("%+v, %v, want revision %d", got, err, test.want)
+		}
+	}
+}
+
+// An etcd that another tool manages is left to it, and that tool's procedure is named.
+func TestOwnersWay(t *testing.T) {
+	for _, test := range []struct {
+		err  error
+		code int
+		want []string
+	}{
+		{ownersWay(&recover.ManagedError{Owner: discover.Owner{Kind: "RKE2", Managed: true, Restore: "run X"}}), cli.ExitError, []string{"RKE2 manages etcd", "hint: run X"}},
+		{ownersWay(&recover.ManagedError{Owner: discover.Owner{Kind: "A", Advice: "see Y"}}, cli.OverrideHint), cli.ExitError, []string{"hint: see Y", "--override-owner"}},
+		{ownersWay(&discover.NotFoundError{Reason: "k3s", Instead: command.Textf("look"), Restore: "run Z"}), cli.ExitNotFound, []string{"hint: run Z"}},
+		{ownersWay(&discover.NotFoundError{Reason: "it is a worker", Instead: command.Textf("look")}), cli.ExitNotFound, []string{"hint: look"}},
+	} {
+		code, stderr := clitest.RunError(t.Context(), test.err)
+		if code != test.code {
+			t.Errorf("%v: exit code %d, want %d", test.err, code, test.code)
+		}
+		for _, want := range test.want {
+			if !strings.Contains(stderr, want) {
+				t.Errorf("%q is missing: %s", want, stderr)
+			}
+		}
+	}
+}
+
+// A pasted hint must not take a working cluster back to a state that the user didn't choose.
+func TestRecoverWithAQuorumInventsNoState(t *testing.T) {
+	for location, want := range map[string]string{"": "recover --from-file FILE", "archive": "recover --at TIME"} {
+		s, _, _ := clitest.NewSession(nil)
+		s.HintFlags.Typed = command.Line{Command: []string{"recover"}, Flags: [][]string{{"--yes"}}}
+		o := &recoverOptions{Session: s}
+		o.source.spec.Archive.Location = location
+		hints := s.Explain(o.explainRefusal(recover.ErrQuorum, nil), "kubectl etcd recover").Hints
+		if len(hints) < 2 || !strings.Contains(hints[1], want+"\n") {
+			t.Errorf("%q, want %q", hints, want)
+		}
+	}
+}
+
+// A node without data may know only some members, so the one that has the data may not have been named.
+func TestRecoverWithoutDataAsksForOtherNodes(t *testing.T) {
+	s, _, _ := clitest.NewSession(nil)
+	s.HintFlags.Typed = command.Line{Command: []string{"recover"}}
+	hints := s.Explain((&recoverOptions{Session: s}).explainRefusal(recover.ErrNoData, nil), "kubectl etcd recover").Hints
+	if len(hints) != 2 || !strings.Contains(hints[0], "--ssh USER@NODE") || !strings.Contains(hints[1], "--from-file FILE") {
+		t.Errorf("got %q", hints)
+	}
+}
+
+// Wiped members may have formed a quorum. To replace the one that is left would lose the data.
+func TestRecoverWithAQuorumKeepsTheSurvivor(t *testing.T) {
+	for revision, want := range map[int64]string{50: "member replace node1", 900: "on node1: kubectl etcd recover --on-node --from-this-node"} {
+		s, _, _ := clitest.NewSession(nil)
+		running, down := &recover.Remote{}, &recover.Remote{}
+		running.Quorum, running.Revision, down.Member, down.Revision = true, 50, "node1", revision
+		err := (&recoverOptions{Session: s}).explainRefusal(recover.ErrQuorum, []*recover.Remote{down, running})
+		if hints := s.Explain(err, "kubectl etcd recover").Hints; !strings.HasSuffix(hints[0], want) || strings.Contains(hints[1], "replace") {
+			t.Errorf("%q, want %q", hints, want)
+		}
+	}
+}
+
+func TestRecoveredViews(t *testing.T) {
+	clitest.Golden(t, "recovered.txt", drawRestore(t, func(s *render.Screen) {
+		viewRecovered(s, &recover.Proof{Members: []string{"node0", "node1"}, Revision: 1000000380, Node: "worker0"})
+		s.Line()
+		viewRecovered(s, &recover.Proof{
+			Members: []string{"node0", "node1"}, Revision: 1000000380, Silent: []string{"worker1"}, Unknown: []string{"worker2"},
+			Strays:  map[string][]string{"worker1": nil, "worker3": {"shop/db-0"}, "worker4": nil},
+			Outside: []string{"volume pvc-1"}, Pending: []string{"csr-1"},
+			Problems: []string{"a test pod was not scheduled: 0/3 nodes are available"},
+		})
+	}))
+}
+
+func TestRecoverPlanViews(t *testing.T) {
+	clitest.Golden(t, "recover-plan.txt", drawRestore(t, func(s *render.Screen) {
+		viewNodes(s, []*recover.Remote{
+			{Look: recover.Look{Node: recover.Node{Member: "node1", Host: "10.0.0.2"}, Revision: 5200}},
+			{Look: recover.Look{Node: recover.Node{Member: "node0", Host: "10.0.0.1"}, Damage: "no such file"}},
+		})
+		s.Line()
+		viewSources(s, []recoverSource{{"the data of node1", 5200, false}, {"snapshot.db", 4800, true}})
+		typed := command.Flags{Typed: command.Line{Command: []string{"recover"}, Arguments: []string{"snapshot.db"}}}
+		viewReview(s, &recover.Review{Foreign: true, Deleting: []string{"namespace/shop"}, Before: 4790}, typed)
+	}))
+}
+
+func TestMachineViews(t *testing.T) {
+	clitest.Golden(t, "recover-machines.txt", drawRestore(t, func(s *render.Screen) {
+		viewMachines(s, recover.MachineChanges{Unknown: recover.NoNewerData})
+		viewMachines(s, recover.MachineChanges{Nodes: []recover.MachineChange{
+			{Node: "node2", Fate: recover.MachineLeft}, {Node: "node3", Fate: recover.MachineJoined}, {Node: "worker1", Fate: recover.MachineJoined},
+			{Node: "worker2", Fate: recover.MachineRejoined}, {Node: "worker3", Fate: recover.MachineReplaced}, {Node: "worker4", Fate: recover.MachineStale},
+			{Node: "node0", Fate: recover.MachineDisplaced},
+		}})
+		proof := &recover.Proof{Silent: []string{"node2", "worker5"}, Gone: []string{"node2"}}
+		viewRecovered(s, proof)
+		viewGone(s, proof.Gone, []string{"--context", "prod"})
+	}))
+}
+
+func TestAMachineHasOneFate(t *testing.T) {
+	for fate, was := range map[recover.Fate]struct{ existed, exists bool }{
+		recover.MachineJoined: {false, true}, recover.MachineStale: {false, true}, recover.MachineRejoined: {true, true},
+		recover.MachineLeft: {true, false}, recover.MachineReplaced: {true, false},
+	} {
+		var loss restore.Loss
+		loss.AddDifference("/registry/minions/node3", nil, was.existed, was.exists)
+		loss.AddDifference("/registry/persistentvolumes/node3", nil, false, true)
+		report, changes := loss.Report(-1), recover.MachineChanges{Nodes: []recover.MachineChange{{Node: "node3", Fate: fate}}}
+		beside := drawRestore(t, func(s *render.Screen) { viewLostResources(s, besideMachines(&report, changes)) })
+		alone := drawRestore(t, func(s *render.Screen) { viewLostResources(s, besideMachines(&report, recover.MachineChanges{})) })
+		if strings.Contains(beside, "nodes") || !strings.Contains(beside, "holds a volume") || !strings.Contains(alone, "nodes") {
+			t.Errorf("beside the fate %s, the plan says\n%s\nand without it\n%s", fate, beside, alone)
+		}
+	}
+}
+
+func TestALatePartIsNotShownAsDown(t *testing.T) {
+	got := drawRestore(t, func(s *render.Screen) {
+		viewNodes(s, []*recover.Remote{{Look: recover.Look{Node: recover.Node{Member: "node0"}, Late: []string{"etcd", "kube-apiserver"}}}})
+	})
+	if strings.Contains(got, "down") || !strings.Contains(got, "no answer") || !strings.Contains(got, "raise --timeout") {
+		t.Error(got)
+	}
+}

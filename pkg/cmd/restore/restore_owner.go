@@ -1,0 +1,163 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+// raisedFile is the snapshot that a distribution's own steps restore.
+const raisedFile = "raised.db"
+
+// safeBump raises any backup above the revisions of its earlier restores.
+func safeBump(now time.Time) int64 { return restore.DefaultBump + recover.UnseenRevision(now) }
+
+// ownersSteps returns how a distribution restores a state with its own tools. sourceArgs name that state for export.
+func ownersSteps(system distro.System, machines []distro.Machine, sourceArgs []string, bump int64, now time.Time) []command.Step {
+	file := raisedFile
+	if _, err := os.Lstat(file); err == nil { // export overwrites nothing
+		file = "raised-" + strconv.FormatInt(now.Unix(), 10) + ".db"
+	}
+	export := slices.Concat([]string{"export"}, sourceArgs, []string{"--bump-revision", strconv.FormatInt(bump, 10), "-f", file, "--no-encryption"})
+	return system.RestoreSteps(distro.Restore{Machines: machines, File: file, Export: command.New(command.Nothing, export...).String(), At: now})
+}
+
+// recognise takes the distribution from the backup, unless the running cluster has shown it.
+func (r *running) recognise(ctx context.Context, file *snapshot.File, stored []restore.Seat) {
+	if r.origin.Known() || r.cluster.Distro != "" || len(stored) > 0 || !file.Contents.Kubernetes || file.Contents.Partial {
+		return
+	}
+	if reader, size, done, err := file.Reader(); err == nil { // the restore reports an error
+		defer done()
+		r.origin = restore.RosterOriginOf(ctx, reader, size)
+	}
+}
+
+// machinesOf returns where the members of a restored cluster run. seen are those of the running one.
+func machinesOf(system distro.System, members []restore.Target, seen []distro.Machine) (machines []distro.Machine) {
+	for _, member := range members {
+		m := distro.Machine{Member: member.Name, URL: cmp.Or(member.PeerURLs...)}
+		if system.Rancher() {
+			m.Node = distro.NodeOfMember(member.Name)
+		}
+		if at := slices.IndexFunc(seen, func(s distro.Machine) bool { return s.URL == m.URL }); at >= 0 {
+			m.Node, m.DataDir = cmp.Or(seen[at].Node, m.Node), seen[at].DataDir
+		}
+		machines = append(machines, m)
+	}
+	slices.SortStableFunc(machines, func(a, b distro.Machine) int { return strings.Compare(a.Name(), b.Name()) })
+	return machines
+}
+
+// takeOwnersWay gives the result of a restore the steps of its distribution, in place of kubeadm's.
+func (o *restoreOptions) takeOwnersWay(done *restored, found running, from *source.Restorable) {
+	system, plan := found.origin.System, &done.Plan
+	machines := machinesOf(system, plan.Members, found.machines)
+	done.system, done.OwnersWay, done.Next, done.InPlace = system, system.Owner().Restore, nil, command.Command{}
+	for i := range done.Built {
+		done.Built[i].Command = nil // the distribution starts etcd
+	}
+	whole := plan.Snapshot.Contents.Kubernetes && !plan.Snapshot.Contents.Partial
+	switch {
+	case !system.Plain() && !whole: // its only etcd is that of Kubernetes
+	case !system.Plain():
+		goal := max(plan.NewRevision, max(plan.Snapshot.Contents.Revision, from.Highest(), found.highest)+restore.DefaultBump)
+		args, start := o.exportArgs(from, plan)
+		done.Next = ownersSteps(system, machines, args, max(goal-start, 1), o.now()) // with 0, export would ask for a raise
+	case plan.Snapshot.Contents.Partial && system.DataDir == "": // the usual paths are those of the main etcd
+	default:
+		layout := restore.StepOptions{DataDir: system.Data()}
+		for _, pod := range found.cluster.Pods {
+			layout.LogDir = cmp.Or(layout.LogDir, pod.LogDir)
+		}
+		o.completeLayout(&layout, plan, done.room, "--yes")
+		done.Next = system.SwapSteps(restore.NextSteps(plan, layout), distro.Swap{Machines: machines, APINodes: found.origin.APINodes, Quota: layout.Quota})
+	}
+	onNodes := system.ID == distro.K3s || len(found.origin.APINodes) == len(machines) && !slices.ContainsFunc(machines, func(m distro.Machine) bool { return m.Node == "" })
+	if system.Recovers() && onNodes && len(o.members) == 0 && whole {
+		done.InPlace = o.inPlace(from)
+		if system.ID == distro.K3s && !o.spec.NamesDataDir() { // its pods can't stop the service that runs them
+			done.InPlace.Args = append(done.InPlace.Args, "--ssh", "root@{node}")
+		}
+	}
+}
+
+// exportArgs returns the flags with which export reads the restored state, and the revision that it raises from. Where it lacks
+// some, it reads what was just built.
+func (o *restoreOptions) exportArgs(from *source.Restorable, plan *restore.Plan) (args []string, start int64) {
+	info, err := os.Stat(o.fromFile)
+	if from.Plan != nil || err == nil && info.Mode().IsRegular() && !o.skipHashCheck {
+		args = o.sourceArgs(from, from.Plan.Pinned(o.spec.Archive.AsGiven()), func(path string) string { return path })
+		return args, max(plan.Snapshot.Contents.Revision, from.Highest())
+	}
+	return []string{"--from-file", plan.Build[0].Dir}, plan.NewRevision
+}
+
+// viewOwnersWay shows the next steps on a distribution with a row.
+func viewOwnersWay(s *render.Screen, r restored) {
+	title := "next, to put the data in place, in this order:"
+	if !r.system.Plain() {
+		title = "next, " + r.system.Name() + " restores it in its own way, without these folders:"
+	}
+	if len(r.InPlace.Args) > 0 {
+		s.Line()
+		s.Line(render.Cell{Text: "next, to restore this state on all servers with one command:", Tone: render.Strong})
+		s.Line(render.Cell{Text: "  " + r.InPlace.String()})
+		title = "or" + strings.TrimPrefix(title, "next")
+	}
+	if r.system.Plain() {
+		viewOthers(s, r)
+	}
+	cli.ViewSteps(s, title, r.Next)
+	if len(r.Next) == 0 && r.Plan.Complete() && r.system.Plain() {
+		s.Text(0, "note: the paths of this etcd are not known; to get the steps, run this on one of its machines with --live --on-node", render.Plain)
+	}
+}
+
+// exportedSteps returns the steps of the distribution that an exported file is from, if that restores such a file. raised says
+// whether its revision is raised. If it is not, the steps begin with an export of the state that sourceArgs name.
+func exportedSteps(ctx context.Context, path string, raised bool, sourceArgs []string, now time.Time) (distro.System, []command.Step) {
+	file, err := os.Open(path)
+	if err != nil {
+		return distro.System{}, nil
+	}
+	defer file.Close()                  //nolint:errcheck // only read
+	size, _ := file.Seek(0, io.SeekEnd) // then nothing is recognised
+	origin := restore.RosterOriginOf(ctx, file, size)
+	if !origin.RestoresFile() {
+		return distro.System{}, nil
+	}
+	var members []restore.Target
+	if whole, err := snapshot.Open(ctx, path); err == nil { // or else the steps have placeholders
+		for _, m := range whole.Members {
+			if !m.Learner {
+				members = append(members, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
+			}
+		}
+	}
+	machines := machinesOf(origin.System, members, nil)
+	if !raised {
+		return origin.System, ownersSteps(origin.System, machines, sourceArgs, safeBump(now), now)
+	}
+	return origin.System, origin.RestoreSteps(distro.Restore{Machines: machines, File: path, At: now})
+}
+
+// viewExportedSteps shows them, and reports whether there are any.
+func viewExportedSteps(s *render.Screen, system distro.System, steps []command.Step) bool {
+	cli.ViewSteps(s, "next, to let "+system.Name()+" restore it, in this order:", steps)
+	return len(steps) > 0
+}

@@ -1,0 +1,133 @@
+package collect
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+)
+
+// Agents returns the continuous backups as health sees them. describe puts a backup's state and its fix into words.
+func Agents(backups []agent.Backup, describe func(agent.Backup) (text string, fix command.Text)) (found []health.Agent) {
+	for _, b := range backups {
+		one := health.Agent{Name: strings.Trim(b.Namespace+"/"+b.Name, "/")}
+		if b.State == agent.None {
+			continue
+		}
+		one.Level = agentLevel(b)
+		switch files := b.NodeFiles; {
+		case one.Level != health.OK || files == nil:
+		case files.Setting == agent.FilesUndecided:
+			one.Level = health.Warning
+		case files.Setting == agent.FilesOff, files.ExternalCA:
+			one.Level = health.Info
+		}
+		if b.Stored != nil {
+			one.Age = b.Stored.Age
+		}
+		one.Text, one.Fix = describe(b)
+		found = append(found, one)
+	}
+	return found
+}
+
+func agentLevel(b agent.Backup) health.Level {
+	switch {
+	case b.State == agent.Good:
+		return health.OK
+	case b.State == agent.Damaged, isFarBehind(b):
+		return health.Critical
+	case b.State == agent.Unknown && !InDoubt(b):
+		return health.Unmeasured
+	}
+	return health.Warning
+}
+
+// InDoubt reports whether a backup is installed, and fails or has an agent that doesn't answer.
+func InDoubt(b agent.Backup) bool {
+	silent := func(a agent.Agent) bool { return a.Silent != "" && !a.Single }
+	return b.State.Fails() || b.State == agent.Unknown && slices.ContainsFunc(b.Agents, silent)
+}
+
+// isFarBehind reports whether a writer's backup is critically late. A standby may not know how far the last writer got.
+func isFarBehind(b agent.Backup) bool {
+	writer, writes := b.Writer()
+	return writes && b.Stored != nil && store.DefaultLateLimits().JudgeAge(b.Stored.Age, max(writer.Report.Flush, time.Second)).Critical
+}
+
+// AgentsEtcd describes a cluster for the search for its agents.
+func AgentsEtcd(c discover.Cluster) agent.Etcd {
+	e := agent.Etcd{Name: c.Name}
+	for _, host := range agent.Hosts(c) {
+		e.Nodes = append(e.Nodes, host.Node)
+	}
+	for _, pod := range c.Pods {
+		if c.ControlPlane {
+			e.Port = pod.ClientPort
+		}
+	}
+	return e
+}
+
+// AskAgents returns the state of an etcd's continuous backups, at least one.
+func AskAgents(ctx context.Context, k *connect.Kubernetes, cluster discover.Cluster, timeout time.Duration) []agent.Backup {
+	listing, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	e := AgentsEtcd(cluster)
+	pods, err := e.Pods(listing, k.Client.CoreV1())
+	switch pods = e.Own(pods); {
+	case err != nil:
+		return []agent.Backup{{State: agent.Unknown, Reasons: []string{WhyNot("the pods of all namespaces", errors.Unwrap(err))}}}
+	case len(pods) == 0:
+		return e.WithoutPods(listing, k.Apps)
+	}
+	agents := agent.Ask(ctx, func(ctx context.Context, namespace, pod string, port int) (net.Conn, error) {
+		conn, err := k.DialPod(ctx, namespace, pod, port)
+		if errors.Is(err, tunnel.ErrForbidden) {
+			err = errors.New("the right to create pods/portforward is missing")
+		}
+		return conn, err
+	}, pods, timeout)
+	reading, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	completeLocations(reading, k.Client.CoreV1(), agents, pods)
+	backups := agent.Judge(agents)
+	if HasNodeFiles(cluster) && !cluster.Owner.Managed {
+		noteFilesOff(backups, pods)
+	}
+	return backups
+}
+
+// HasNodeFiles reports whether an etcd's agents can store the files from which its cluster is rebuilt.
+func HasNodeFiles(c discover.Cluster) bool {
+	return c.Distro == "kubeadm" && c.Name == "main" && c.ControlPlane
+}
+
+// noteFilesOff adds the setting to the backups whose agents store no node files. Agents beside others that do lack nothing.
+func noteFilesOff(backups []agent.Backup, pods []corev1.Pod) {
+	if slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return agent.Flag(pod.Spec, "--node-files") == "true" }) {
+		return
+	}
+	setting := agent.FilesUndecided
+	for _, pod := range pods {
+		plain := slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return slices.Contains(c.Args, "--no-encryption") })
+		if plain || agent.Flag(pod.Spec, "--node-files") == "false" {
+			setting = agent.FilesOff
+		}
+	}
+	for i := range backups {
+		backups[i].NodeFiles = &agent.FilesSummary{Setting: setting}
+	}
+}

@@ -1,0 +1,199 @@
+package health
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// those returns the members for which a condition holds.
+func those(members []etcd.MemberView, holds func(etcd.MemberView) bool) []etcd.MemberView {
+	return slices.DeleteFunc(slices.Clone(members), func(m etcd.MemberView) bool { return !holds(m) })
+}
+
+// machinesOf names the machines of some members, for a sentence.
+func (f facts) machinesOf(members []etcd.MemberView) string {
+	var names []string
+	for _, m := range members {
+		names = append(names, f.machineOf(m))
+	}
+	return strings.Join(names, " and ")
+}
+
+// failing returns the members whose failure is the problem to fix first.
+func (f facts) failing() []etcd.MemberView {
+	own, down := f.ownDown()
+	switch {
+	case down && own.Status == nil && !f.awaitsOthers(own):
+		return []etcd.MemberView{own}
+	case down, f.Verdict.State == etcd.Down, f.Verdict.State == etcd.Unknown, f.Verdict.State == etcd.Degraded:
+		return those(f.Members, fails)
+	}
+	return nil
+}
+
+// runs reports whether a member's process is seen. An etcd that starts without a quorum listens, but answers no client.
+func (f facts) runs(m etcd.MemberView) bool {
+	ports := f.Ports[m.Source]
+	return m.Status != nil || badCertificate(m) || ports.Client.Reach == PortOpen || ports.Peer.Reach == PortOpen
+}
+
+// linked reports whether from says that it is connected to a peer. If a firewall drops the packets, it may say so for
+// minutes, so this node's member is not believed against a closed port and a second sign.
+func (f facts) linked(from, to etcd.MemberView) bool {
+	if f.Node != nil && from.Source == f.Own && f.Ports[to.Source].Peer.Closed() &&
+		(f.Node.Run.ComplaintAbout(to.ID(), f.At) != "" || from.Status != nil && from.Status.Leader == 0 || to.Status != nil && fails(to)) {
+		return false
+	}
+	return slices.Contains(f.Links[from.Source].Value, to.ID())
+}
+
+// reachesPeers reports whether this node can connect to enough peer ports for a quorum.
+func (f facts) reachesPeers() bool {
+	open := those(f.Members, func(m etcd.MemberView) bool { return f.Ports[m.Source].Peer.Reach == PortOpen })
+	return len(open) > 0 && len(open)+1 >= f.Verdict.Quorum
+}
+
+// closedPeerPort rests on etcd opening its peer port before its client port (server/v3 embed, StartEtcd).
+func (f facts) closedPeerPort() (cause, bool) {
+	own, down := f.ownDown()
+	candidates := f.failing()
+	if down {
+		needsAll := !f.reachesPeers() || own.Status == nil && !f.hasQuorum() // this node's member may have no vote to give
+		candidates = those(f.Members, func(m etcd.MemberView) bool { return m.Leads() || needsAll })
+	}
+	closed := those(candidates, func(m etcd.MemberView) bool {
+		ports := f.Ports[m.Source]
+		return ports.Client.Reach == PortOpen && ports.Peer.Closed() && !f.linked(own, m)
+	})
+	if len(closed) == 0 {
+		return cause{}, false
+	}
+	peer := f.Ports[closed[0].Source].Peer
+	seen, fix := f.pastPeerPort(closed[0])
+	text := fmt.Sprintf("etcd runs on %s, but this node can't reach the peer port there (%s: %s%s)", f.machinesOf(closed), peer.Address, peer.Reach, seen)
+	return memberCause(text, fix), true
+}
+
+// pastPeerPort returns the fix for a member whose peer port can't be reached, and what speaks against a firewall. After a change
+// of address, etcd publishes its new client URLs by itself, but not its peer URLs.
+func (f facts) pastPeerPort(m etcd.MemberView) (seen string, fix advice.Action) {
+	peer := f.Ports[m.Source].Peer
+	fix = advice.OpenPeerPort(f.machineOf(m), peer.Address, peer.Reach == PortRefused)
+	own, _ := f.own()
+	if at := secondAddress(m); at.IsValid() && !secondAddress(own).IsValid() && !f.visited(m) { // otherwise peers have a network of their own
+		machine := f.machineOf(m)
+		if _, err := netip.ParseAddr(machine); err == nil { // the listed address may be the old one
+			machine = at.String()
+		}
+		return "; it serves clients at " + at.String(), advice.LookOn(machine, "see whether its address has changed").Unless(advice.NothingThere, fix)
+	}
+	return "", fix
+}
+
+// secondAddress returns where a member serves the clients of other machines, if it does so at none of its peer URLs.
+func secondAddress(m etcd.MemberView) (other netip.Addr) {
+	if m.Member == nil || len(m.Member.PeerURLs) != 1 {
+		return other
+	}
+	listed, _ := addressOf(m.Member.PeerURLs[0])
+	for _, url := range m.Member.ClientURLs {
+		switch at, _ := addressOf(url); {
+		case !listed.IsValid() || at == listed:
+			return netip.Addr{}
+		case at.IsGlobalUnicast():
+			other = at
+		}
+	}
+	return other
+}
+
+// givesNoSign reports whether nothing shows that a member's machine is on.
+func (f facts) givesNoSign(m etcd.MemberView) bool {
+	ports := f.Ports[m.Source]
+	return !f.runs(m) && !f.takesPart(m) && !f.reachedByOthers(m) && ports.Client.Unanswered() && ports.Peer.Unanswered()
+}
+
+func (f facts) unreachable() (cause, bool) {
+	away := those(f.failing(), f.givesNoSign)
+	return cause{text: "this node reaches no port of " + f.machinesOf(away) + ": either the machine is off, or a firewall or the network is in the way"},
+		len(away) > 0
+}
+
+// takesPart reports whether a member works with the others, whether or not it answers us. A connection alone doesn't
+// show that, because it outlasts its peer by some seconds.
+func (f facts) takesPart(m etcd.MemberView) bool {
+	ports := f.Ports[m.Source]
+	return slices.ContainsFunc(f.Working(), func(other etcd.MemberView) bool {
+		return f.linked(other, m) && (other.Status.Leader == m.ID() || ports.Peer.Reach == PortOpen && ports.Client.Closed())
+	})
+}
+
+// hidden fits if no member that is silent is down.
+func (f facts) hidden() (cause, bool) {
+	silent := f.failing()
+	if f.Verdict.Topic != etcd.TopicSilent || len(silent) == 0 || slices.ContainsFunc(silent, func(m etcd.MemberView) bool {
+		return m.Status != nil || m.Source == f.Own && f.Node != nil || badCertificate(m) || !f.takesPart(m)
+	}) {
+		return cause{}, false
+	}
+	c := memberCause("", advice.ReachMember(f.machineOf(silent[0])))
+	if client := f.Ports[silent[0].Source].Client; client.Closed() {
+		c.fix = advice.OpenClientPort(client.Address)
+	}
+	c.headline = "etcd on " + f.machinesOf(silent) + " works with the other members, but can't be asked from here"
+	return c, true
+}
+
+// peersOf returns the other voters that answer, by whether m is connected to them. ok is false if that is not known.
+func (f facts) peersOf(m etcd.MemberView) (connected, apart []etcd.MemberView, ok bool) {
+	for _, peer := range f.Voters() {
+		switch {
+		case peer.Status == nil || peer.ID() == m.ID():
+		case f.linked(m, peer):
+			connected = append(connected, peer)
+		default:
+			apart = append(apart, peer)
+		}
+	}
+	links, asked := f.Links[m.Source]
+	return connected, apart, asked && links.Known() && m.Member != nil && m.Status != nil
+}
+
+func (f facts) cutOff() (cause, bool) {
+	for _, m := range f.failing() {
+		if connected, apart, ok := f.peersOf(m); ok && len(apart) > 0 && (len(connected) == 0 || slices.ContainsFunc(apart, etcd.MemberView.Leads)) {
+			return cause{text: fmt.Sprintf("etcd on %s runs, but has no connection to %s: either the network is in the way, or a peer certificate is refused",
+				f.machineOf(m), f.machinesOf(apart))}, true
+		}
+	}
+	return cause{}, false
+}
+
+// stalled fits a member that waits in fsync. It keeps its connections, and the leader that it last knew (etcd-io/etcd#15247).
+func (f facts) stalled() (cause, bool) {
+	if _, ok := f.lostPackets(); ok {
+		return cause{}, false
+	}
+	stuck := those(f.failing(), func(m etcd.MemberView) bool {
+		connected, apart, ok := f.peersOf(m)
+		return ok && !f.Ports[m.Source].Peer.Closed() && m.Member.Name != "" && m.Status.Leader != 0 && len(apart) == 0 && len(connected)+1 >= f.Verdict.Quorum
+	})
+	where := f.machinesOf(stuck)
+	// After an outage, one direction may resume long after the other. The member then has every entry, and still gets no answer.
+	text := "etcd on " + where + " has all its connections, but its requests time out: either a disk hangs or is slow, or the machine is overloaded, " +
+		"or a connection has yet to resume after an outage"
+	fix := advice.WatchLoad(where)
+	// One that doesn't answer at all comes first. If it runs on a copy of this one's data, it takes its connections away.
+	mute := those(f.silentOthers(), func(m etcd.MemberView) bool {
+		return !f.Kubernetes && m.Member != nil && !unstarted(m) && !f.visited(m) && !f.takesPart(m)
+	})
+	if len(mute) > 0 && f.onNodes() {
+		fix = f.startOrLook(mute...).Or(fix)
+	}
+	return memberCause(text, fix), len(stuck) > 0
+}

@@ -1,0 +1,306 @@
+package health
+
+import (
+	"cmp"
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+)
+
+// silentOthers returns the members on other nodes that were asked, and did not answer.
+func (f facts) silentOthers() []etcd.MemberView {
+	return slices.DeleteFunc(slices.Clone(f.Members), func(m etcd.MemberView) bool {
+		return m.Status != nil || m.NotAsked || f.Node != nil && m.Source == f.Own
+	})
+}
+
+// orReplace returns the last resort for this node's member, whose data may be good.
+func (f facts) orReplace(own etcd.MemberView) advice.Action {
+	if f.hasQuorum() {
+		return f.replaceIfPossible(own)
+	}
+	return f.guarded(advice.Recover("this node"))
+}
+
+// mayHideQuorum reports whether enough members for a quorum run without answering, or could be behind a firewall.
+func (f facts) mayHideQuorum() bool {
+	hidden := those(f.silentOthers(), func(m etcd.MemberView) bool { return f.runs(m) || f.givesNoSign(m) })
+	return !f.hasQuorum() && len(hidden) >= max(f.Verdict.Quorum, 1)
+}
+
+// guarded adds a condition to a recovery that might undo the writes of such a quorum.
+func (f facts) guarded(recovery advice.Action) advice.Action {
+	if f.mayHideQuorum() {
+		return recovery.If(advice.NoOtherQuorum)
+	}
+	return recovery
+}
+
+// failingBesides returns the other voters that don't work.
+func (f facts) failingBesides(m etcd.MemberView) []etcd.MemberView {
+	return those(f.Voters(), func(other etcd.MemberView) bool { return fails(other) && other.ID() != m.ID() })
+}
+
+// learnersBesides returns the other members without a vote. etcd has one at a time, and a replaced member begins as one.
+func (f facts) learnersBesides(m etcd.MemberView) []etcd.MemberView {
+	return those(f.Members, func(other etcd.MemberView) bool {
+		return other.Member != nil && other.Member.Learner && other.ID() != m.ID()
+	})
+}
+
+// replace returns how a member gets the data of the others, or what has to happen before that.
+func (f facts) replace(m etcd.MemberView) advice.Action {
+	others, learners := f.failingBesides(m), f.learnersBesides(m)
+	switch possible := len(others) == 0 || m.Member != nil && f.mayReplace(m); {
+	case len(others) == 0 && len(learners) > 0:
+		return advice.LearnerFirst(learners[0])
+	case possible && f.Node != nil && f.Node.Live && m.Source == f.Own && f.System.Rancher() && m.Status == nil && len(f.Working()) > 0:
+		return advice.ReplaceFrom(f.machineOf(f.Working()[0]), m) // without its data, this server may not find the others again
+	case possible:
+		return advice.ReplaceMember(m)
+	case len(f.Working()) < f.Verdict.Quorum, f.runs(others[0]):
+		return advice.LookOn(f.machineOf(others[0]), "first see why another member fails")
+	}
+	return advice.BringBackFirst(others[0])
+}
+
+// mayReplace asks the planner of member replace. Whether etcd takes a new member while another is down depends on its version.
+func (f facts) mayReplace(m etcd.MemberView) bool {
+	again := maintain.NewMember{Name: m.Member.Name, PeerURLs: m.Member.PeerURLs}
+	return len(maintain.PlanReplace(f.Overview, m, maintain.ReplaceOptions{With: again, Force: true}).Refusals) == 0
+}
+
+// replaceIfPossible is replace as a last resort. New data doesn't help a member whose certificate is refused.
+func (f facts) replaceIfPossible(m etcd.MemberView) advice.Action {
+	if badCertificate(m) || f.Verdict.Healthy < f.Verdict.Quorum || len(f.learnersBesides(m)) > 0 {
+		return advice.Action{}
+	}
+	return f.replace(m)
+}
+
+// fixForLostData returns how this node's member gets new data: from the others, from a survivor, or from a backup.
+func (f facts) fixForLostData(own etcd.MemberView) advice.Action {
+	if !f.mayHideQuorum() {
+		return f.fixFromKnownData(own)
+	}
+	running := those(f.silentOthers(), f.runs)
+	if len(running) == 0 {
+		return f.startOrLook(those(f.silentOthers(), f.givesNoSign)...).Unless(advice.MachinesGone, f.fixFromKnownData(own))
+	}
+	look := advice.LookOn(f.machineOf(running[0]), "see whether the other members work")
+	return look.Unless(advice.OthersDontWork, f.fixFromKnownData(own))
+}
+
+// fixFromKnownData is fixForLostData if the members that don't answer are down.
+func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
+	survivors := those(f.Members, func(m etcd.MemberView) bool {
+		return m.Source != f.Own && m.Status != nil && !m.Status.Learner && m.Status.Revision > 1
+	})
+	db := f.Node.Data.Database
+	switch {
+	case f.hasQuorum():
+		return f.replace(own)
+	case len(survivors) > 0:
+		return f.recoverIfNeeded(len(survivors), advice.Recover(f.machineOf(survivors[0])))
+	case f.Node.OnlyLogIsLost() && len(db.Members) == 1: // no backup is newer
+		return advice.RecoverDatabase(db.Database, db.Revision).Or(advice.RestoreBackup())
+	case len(f.Members) == 1 && (f.Node.Data.Blank() || db == nil): // the manifest of kubeadm's first member names no others
+		return advice.ReplaceOrRestore(cmp.Or(f.System.NodeOf(f.Node.MemberName), f.Node.MemberName)) // k3s has given it a new name
+	case len(f.silentOthers()) == 0 && f.Node.Log != nil && f.Node.Log.Kind == nodecheck.NoData: // only another member tells it that
+		return advice.LookOn("another control plane node", "see whether the other members work").Unless(advice.OthersDontWork, advice.RestoreBackup())
+	case len(f.silentOthers()) == 0:
+		return advice.RestoreBackup()
+	}
+	fix := advice.OrRestore(f.recoverIfNeeded(0, advice.RecoverFromAnother()))
+	if f.Node.OnlyLogIsLost() {
+		return fix.Or(advice.RecoverDatabase(db.Database, db.Revision).If(advice.NothingNewer))
+	}
+	return fix
+}
+
+// recoverIfNeeded first leads to the members that may only be stopped, if they and the survivors would have a quorum.
+// That loses no write, and a recovery would not start an etcd whose settings are wrong.
+func (f facts) recoverIfNeeded(survivors int, recovery advice.Action) advice.Action {
+	unseen := those(f.silentOthers(), func(m etcd.MemberView) bool {
+		ports := f.Ports[m.Source]
+		votes := len(f.Voters()) == 0 || m.Member != nil && !m.Member.Learner && !unstarted(m) // without a list, each counts
+		return votes && !f.visited(m) && (f.runs(m) || ports.Peer.Reach == PortRefused || ports.Client.Reach == PortRefused)
+	})
+	away := those(f.silentOthers(), f.givesNoSign)
+	if survivors == 0 && len(f.Members) == 2 && len(f.Voters()) == 0 && len(f.Visits) <= 2 { // it knows only the one that it joined
+		recovery = advice.LookOn("each other control plane node", "see whether the other members work").Unless(advice.OthersDontWork, recovery)
+	}
+	switch {
+	case f.mayHideQuorum(): // that has its own first step
+	case len(unseen) > 0 && survivors+len(unseen) >= f.Verdict.Quorum:
+		return advice.LookOn(f.machinesOf(unseen), "see why etcd doesn't answer").Unless(advice.FewerHaveData(f.Verdict.Quorum), recovery)
+	case len(away) > 0: // a recovery would refuse to go on without them
+		return f.startOrLook(away...).Unless(advice.MachinesGone, recovery)
+	}
+	return recovery
+}
+
+// peerURLs returns a peer URL of each member, from its settings or from a list. One that is not known may be "".
+func (f facts) peerURLs() (peers []string) {
+	for _, m := range f.Members {
+		if pod := f.Pods[m.Source]; pod != nil && len(pod.PeerURLs) > 0 {
+			peers = append(peers, pod.PeerURLs[0])
+		} else if peer := f.Flags[m.Source].Value["initial-advertise-peer-urls"]; peer != "" {
+			peers = append(peers, peer)
+		} else if m.Member != nil && len(m.Member.PeerURLs) > 0 {
+			peers = append(peers, m.Member.PeerURLs[0])
+		} else if m.Status == nil && f.Node != nil {
+			peers = append(peers, f.storedPeer(m.Name))
+		}
+	}
+	return peers
+}
+
+// sshHosts returns the value of --ssh for all members' nodes, or "" if their peer URLs don't look like kubeadm's.
+func (f facts) sshHosts() string {
+	var hosts []string
+	for _, text := range f.peerURLs() {
+		peer, err := netip.ParseAddrPort(strings.TrimPrefix(text, "https://"))
+		if err != nil || peer.Port() != 2380 || peer.Addr().IsLoopback() || peer.Addr().Zone() != "" {
+			return ""
+		}
+		hosts = append(hosts, "root@"+peer.Addr().String())
+	}
+	slices.Sort(hosts)
+	return strings.Join(slices.Compact(hosts), ",")
+}
+
+// storedPeer returns a member's peer URL as this node's data or manifest has it, or "".
+func (f facts) storedPeer(name string) string {
+	if urls := f.storedEntry(name).PeerURLs; len(urls) > 0 {
+		return urls[0]
+	}
+	for _, peer := range f.Node.Peers {
+		if peer.Name == name {
+			return peer.URLs[0]
+		}
+	}
+	return ""
+}
+
+// regainQuorum returns the fix for a lost quorum, or nothing if that of package etcd is as good.
+func (f facts) regainQuorum() advice.Action {
+	down := f.silentOthers()
+	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Status != nil && !m.Status.Learner })
+	if slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.NotAsked }) {
+		return advice.Action{}
+	}
+	if len(down) == 0 && f.onNodes() && f.Node == nil {
+		return advice.ConnectPeers()
+	}
+	if len(down) == 0 || !f.onNodes() {
+		return advice.Action{}
+	}
+	if f.Node == nil && len(those(f.Members, f.runs)) >= f.Verdict.Quorum { // their nodes show what keeps them apart
+		return f.startOrLook(down...)
+	}
+	survivor := "this node"
+	if f.Node == nil && at >= 0 {
+		survivor = f.machineOf(f.Members[at])
+	} else if f.Node == nil {
+		survivor = "a machine that still has its data"
+	}
+	when := advice.StaysDown                          // a recovery refuses for what only their nodes show, such as a wrong flag
+	if len(those(down, f.givesNoSign)) == len(down) { // behind a firewall, they may have the quorum
+		when = advice.MachinesGone
+	} else if f.mayHideQuorum() {
+		when = advice.NoOtherQuorum
+	}
+	return f.startOrLook(down...).Or(advice.Recover(survivor).If(when))
+}
+
+// startOrLook returns the first things to try for members on other nodes. It doesn't say to start one that runs.
+func (f facts) startOrLook(down ...etcd.MemberView) advice.Action {
+	if at := slices.IndexFunc(down, badCertificate); at >= 0 {
+		return advice.CheckCertificates(f.machineOf(down[at]))
+	}
+	stopped := those(down, func(m etcd.MemberView) bool { return !f.runs(m) && !f.hungUp(m) })
+	if len(stopped) == 0 && len(those(down, f.visited)) == len(down) {
+		return advice.ReadLog()
+	}
+	if !slices.ContainsFunc(stopped, func(m etcd.MemberView) bool { return f.Ports[m.Source].Peer.Reach != PortRefused || f.visited(m) }) {
+		return advice.LookAtSilent(f.machinesOf(down), f.machinesOf(stopped))
+	}
+	return advice.StartMember(f.machinesOf(stopped), slices.ContainsFunc(stopped, f.givesNoSign))
+}
+
+// hungUp reports whether a member took the connection, and ended it. So something listens there, such as an etcd that
+// crashes after each start. A port-forward shows nothing of the kind, because it takes every connection.
+func (f facts) hungUp(m etcd.MemberView) bool {
+	return !f.Kubernetes && m.Status == nil && strings.HasSuffix(m.Error, "read: connection reset by peer")
+}
+
+// badCertificate reports whether a member runs, but its certificate or ours is refused.
+func badCertificate(m etcd.MemberView) bool {
+	if m.Status == nil && (strings.HasPrefix(m.Error, "remote error: tls: ") || strings.HasPrefix(m.Error, "tls: failed to verify")) {
+		return true
+	}
+	return slices.ContainsFunc([]error{etcd.ErrExpired, etcd.ErrUntrusted, etcd.ErrServerName, etcd.ErrClientCert},
+		func(err error) bool { return errors.Is(m.Err, err) })
+}
+
+// isJoining reports whether an endpoint without a member is on the machine of one that has not started yet.
+func (f facts) isJoining(endpoint etcd.MemberView) bool {
+	machine, _ := addressOf("//" + endpoint.Source)
+	return endpoint.Member == nil && machine.IsValid() && slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool {
+		if !unstarted(m) {
+			return false
+		}
+		listed, _ := addressOf(cmp.Or(m.Member.PeerURLs...))
+		return listed == machine
+	})
+}
+
+// bringBack returns the cause and the fix for a member on another node that doesn't work, while the rest has a quorum.
+func (f facts) bringBack() (cause string, fix advice.Action) {
+	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked && !f.onlyStored(m) && !f.notStored(m) })
+	if at < 0 {
+		return "", fix
+	}
+	if f.Verdict.Healthy < f.Verdict.Quorum && !slices.ContainsFunc(f.Members, badCertificate) { // some of the silent ones work
+		stopped := those(f.silentOthers(), func(m etcd.MemberView) bool { return !f.runs(m) && f.Ports[m.Source].Peer.Reach == PortRefused })
+		if len(stopped) > 0 && f.Node != nil {
+			fix = f.startOrLook(stopped...)
+		}
+		return "", fix
+	}
+	m := f.Members[at]
+	pod, exit := f.Pods[m.Source], f.Exits[m.Source].Value
+	switch {
+	case m.Hidden(), m.Member != nil && m.Member.Name == "", m.Status != nil && m.Status.Leader != 0, f.isJoining(m):
+		return "", fix
+	case m.Member == nil && pod == nil:
+		return m.Name + " is the address of no member", advice.LeaveOutEndpoint()
+	case m.Member == nil && (f.Kubeadm || f.System.Rancher() && pod.Node != ""):
+		return m.Name + " is not in the member list", advice.AddNode(pod.Node, pod.PeerURLs)
+	case m.Member == nil && m.Status == nil:
+		return "", f.startOrLook(m)
+	case m.Member == nil, m.Status != nil && !f.onNodes():
+		return "", fix
+	case m.Status != nil:
+		return "", advice.LookOn(f.machineOf(m), "see why").Or(f.replaceIfPossible(m))
+	case exit == nil && f.mayOnlyBeShut(m):
+		return "", f.startOrLook(m).Unless(advice.ItRuns, advice.ReachBothPorts(f.machineOf(m))).Or(f.replaceIfPossible(m))
+	case exit == nil:
+		return "", f.startOrLook(m).Or(f.replaceIfPossible(m))
+	}
+	fault := exit.Fault(f.machineOf(m), f.System.Config())
+	switch {
+	case fault.Kind == nodecheck.Other:
+		return fault.Cause, advice.Correct(f.machineOf(m)).Or(f.replaceIfPossible(m))
+	case fault.Fix.IsZero():
+		return fault.Cause, f.replace(m)
+	}
+	return fault.Cause, fault.Fix
+}

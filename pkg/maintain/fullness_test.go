@@ -1,0 +1,147 @@
+package maintain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+func member(size, inUse, quota int64, alarms ...string) etcd.MemberView {
+	return etcd.MemberView{Status: &etcd.Status{DBSize: size, DBSizeInUse: inUse}, Quota: quota, Alarms: alarms}
+}
+
+func TestOf(t *testing.T) {
+	const alarm = "NOSPACE"
+	for _, test := range []struct {
+		name     string
+		member   etcd.MemberView
+		contents *Contents
+		want     Fullness
+	}{
+		{"room", member(85, 85, 100), nil, NotFull},
+		{"no quota is known", member(99, 99, 0), nil, NotFull},
+		{"alarm, no quota is known", member(99, 10, 0, alarm), nil, FullnessUnknown},
+		{"alarm alone", member(50, 50, 100, alarm), nil, FullByAlarm},
+		{"alarm, quota switched off", member(500, 500, -1, alarm), nil, FullByAlarm},
+		{"free pages", member(101, 40, 100, alarm), nil, FullOfFreePages},
+		{"free pages, nearly full", member(90, 40, 100), nil, FullOfFreePages},
+		{"not surveyed", member(101, 99, 100, alarm), nil, FullnessUnknown},
+		{"history", member(101, 99, 100, alarm), &Contents{Stored: 20, HasHistory: true}, FullOfHistory},
+		{"live data beside some history", member(101, 99, 100, alarm), &Contents{Stored: 90, HasHistory: true}, FullOfLiveData},
+		{"the sample missed it, but there is no history", member(101, 99, 100, alarm), &Contents{Stored: 20}, FullOfLiveData},
+		{"history beside some free pages", member(101, 77, 100, alarm), &Contents{Stored: 5, HasHistory: true}, FullOfHistory},
+		{"live data that fits without the free pages", member(101, 77, 100, alarm), &Contents{Stored: 77}, FullOfFreePages},
+		{"just compacted", member(101, 99, 100, alarm), &Contents{Stored: 20, Exact: true}, FullOfFreePages},
+	} {
+		o := etcd.Overview{Members: []etcd.MemberView{member(1, 1, 100), test.member, {Name: "silent"}}}
+		if got := FullnessOf(o, test.contents); got != test.want {
+			t.Errorf("%s: cause %d, want %d", test.name, got, test.want)
+		}
+	}
+}
+
+func TestMuchLiveDataIsNamed(t *testing.T) {
+	o := etcd.Overview{Members: []etcd.MemberView{member(101, 99, 100, "NOSPACE")}}
+	for stored, want := range map[int64]string{
+		30: "history fills it: delete the history, and free its space: kubectl etcd defrag --compact",
+		75: "live data fills it: raise the quota: kubectl etcd tune --apply --set quota-backend-bytes=1MiB --on-node; or make a little room: kubectl etcd defrag --compact",
+		90: "live data fills it: raise the quota: kubectl etcd tune --apply --set quota-backend-bytes=1MiB --on-node",
+	} {
+		contents := &Contents{Stored: stored, HasHistory: true}
+		cause, fix := ExplainFullness(FullnessOf(o, contents), o, contents, "--on-node")
+		var ways []string
+		for _, way := range fix.Ways(advice.Site{}) {
+			ways = append(ways, way.String())
+		}
+		if cause+": "+strings.Join(ways, "; or ") != want {
+			t.Errorf("%d%% live: %s: %q", stored, cause, ways)
+		}
+	}
+}
+
+func TestRaisedQuotaHasRoom(t *testing.T) {
+	for size, want := range map[int64]string{17 << 20: "32MiB", 2<<30 + 5: "4GiB", 6 << 30: "8GiB", 7 << 30: "9GiB", 8 << 30: "10GiB"} {
+		got := FixFullness(FullOfLiveData, etcd.Overview{Members: []etcd.MemberView{member(size, size, size)}}, distro.System{}, "--on-node").String()
+		if !strings.HasSuffix(got, "quota-backend-bytes="+want+" --on-node") {
+			t.Errorf("%d bytes: %s, want %s", size, got, want)
+		}
+	}
+}
+
+// readerOf reads sorted keys, and fails after some requests.
+func readerOf(all []etcd.KeyValue, requests int) KeyReader {
+	return func(_ context.Context, r KeyRequest) (page KeyPage, err error) {
+		if requests--; requests < 0 {
+			return page, context.DeadlineExceeded
+		}
+		if r.Revision < 10 {
+			return page, rpctypes.ErrCompacted
+		}
+		for _, kv := range all {
+			if kv.Key >= r.From && (r.End == "" || kv.Key < r.End) {
+				if page.Count++; page.Count <= r.Limit {
+					page.KeyValues = append(page.KeyValues, kv)
+				}
+			}
+		}
+		return page, nil
+	}
+}
+
+func TestSurvey(t *testing.T) {
+	var all []etcd.KeyValue
+	var stored int64
+	for prefix, n := range map[string]int{"/registry/a.io/things/": 3, "/registry/leases/": 900, "/registry/secrets/": 300, "/registry/z/": 2, "key-": 40} {
+		value := make([]byte, 100)
+		if n == 300 {
+			value = make([]byte, 50_000)
+		}
+		for i := range n {
+			all = append(all, etcd.KeyValue{Key: fmt.Sprintf("%s%04d", prefix, i), Value: value})
+			stored += storedSize(all[len(all)-1])
+		}
+	}
+	slices.SortFunc(all, func(a, b etcd.KeyValue) int { return strings.Compare(a.Key, b.Key) })
+	for _, test := range []struct {
+		requests       int
+		revision       int64
+		exact, history bool
+	}{{1000, 11, true, true}, {6, 10, false, false}} {
+		c, err := SurveyContents(t.Context(), readerOf(all, test.requests), test.revision)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c.Exact != test.exact || c.HasHistory != test.history || c.Stored != stored || !strings.HasPrefix(c.Largest(), "secrets (300 keys, about 14.") {
+			t.Errorf("%d requests: %+v, %s; want %d bytes", test.requests, c, c.Largest(), stored)
+		}
+	}
+	if _, err := SurveyContents(t.Context(), readerOf(all, 2), 11); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("without time to count: %v", err)
+	}
+}
+
+func TestEtcdctl(t *testing.T) {
+	read := EtcdctlReader(func(_ context.Context, _ io.Reader, stdout io.Writer, args ...string) error {
+		if slices.Contains(args, "--rev=1") {
+			return errors.New("Error: etcdserver: mvcc: required revision has been compacted")
+		}
+		_, err := io.WriteString(stdout, `{"header":{"revision":5},"kvs":[{"key":"YQ==","version":1,"value":"Yg=="}],"more":true,"count":7}`)
+		return err
+	})
+	if page, err := read(t.Context(), KeyRequest{Revision: 5}); err != nil || page.Count != 7 || page.KeyValues[0].Key != "a" {
+		t.Errorf("%+v, %v", page, err)
+	}
+	if _, err := read(t.Context(), KeyRequest{Revision: 1}); !errors.Is(err, rpctypes.ErrCompacted) {
+		t.Errorf("a compacted revision: %v", err)
+	}
+}

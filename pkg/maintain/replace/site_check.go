@@ -1,0 +1,108 @@
+package replace
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+// logRoom is for the two files of its log that etcd allocates at once (server/v3 storage/wal, SegmentSizeBytes).
+const logRoom = 2 * 64e6
+
+// check returns what would keep the machine from joining. A finding without a fix is one that only the printed steps get
+// past. size is that of the database.
+func (s *site) check(ctx context.Context, want roster, size int64) []nodecheck.Finding {
+	found := slices.Concat(nodecheck.Addresses(s.host), nodecheck.Volume(s.host), nodecheck.PeerCertificates(s.host), s.checkKubelet())
+	add := func(err error, fix string) {
+		if err != nil {
+			found = append(found, nodecheck.Finding{Problem: err.Error(), Fix: fix})
+		}
+	}
+	add(s.checkIdle(), "let that end first")
+	add(s.checkCertificates(), "renew etcd's certificates, or put them back")
+	if forced, _ := strconv.ParseBool(s.setting("force-new-cluster")); forced {
+		add(errors.New("etcd has --force-new-cluster, so it would leave the cluster at its next start"), "delete that setting from "+s.host.Config(node.Etcd))
+	}
+	if s.setting("name") == "" || s.clientURL().Host == "" || !filepath.IsAbs(s.dataDir) {
+		add(errors.New("etcd's settings lack a name, an advertised client URL or an absolute data directory"), "")
+		return found
+	}
+	_, _, err := s.joiningSettings(s.setting("name") + "=" + s.peerURLs()[0])
+	add(err, "")
+	dir := restore.WorkDir(s.dataDir)
+	add(restore.CheckFree("the new data", size+logRoom, dir), "free space on that disk; the old data stays there, unless you move it")
+	add(checkWritable(dir), "repair or replace that disk")
+	if len(found) == 0 { // the others name the cause better
+		_, err := s.askPeers(ctx, want)
+		add(err, "check that it is a machine of this cluster, that it has the cluster's CA, and that no firewall blocks that port")
+	}
+	return found
+}
+
+// checkIdle returns an error if another command works on this machine's etcd.
+func (s *site) checkIdle() error {
+	journal, err := recover.ReadJournal(s.kubernetes)
+	switch {
+	case journal.UnderWay():
+		return errors.New("a recovery is under way")
+	case node.Restarting.Held():
+		return errors.New("tune --apply is restarting etcd")
+	}
+	return err
+}
+
+func (s *site) checkCertificates() error {
+	for _, prefix := range []string{"", "peer-"} {
+		file := s.file(node.Etcd, prefix+"cert-file")
+		if file == "" {
+			continue
+		}
+		switch pair, err := tls.LoadX509KeyPair(file, s.file(node.Etcd, prefix+"key-file")); {
+		case err != nil:
+			return errors.New("can't use the certificate " + file + ": " + err.Error())
+		case time.Now().After(pair.Leaf.NotAfter):
+			return errors.New("the certificate " + file + " has expired")
+		}
+	}
+	_, err := s.clientTLS()
+	return err
+}
+
+// checkKubelet finds what would keep the kubelet from stopping and starting etcd.
+func (s *site) checkKubelet() (found []nodecheck.Finding) {
+	if !s.host.Pod(node.Etcd) {
+		return nil
+	}
+	if exists(filepath.Join(s.kubernetes, "../../var/lib/kubelet/config.yaml")) && len(discover.ListProcesses("/proc", "kubelet")) == 0 {
+		found = append(found, nodecheck.Finding{Problem: "the kubelet doesn't run", Fix: "start it: systemctl start kubelet"})
+	}
+	files, _ := filepath.Glob(filepath.Join(s.kubernetes, "manifests", "[^.]*")) // the pattern is valid
+	files = slices.DeleteFunc(append(files, s.heldConfig()), func(file string) bool {
+		pod, err := discover.ReadStaticPod(file)
+		return err != nil || pod.Name != string(node.Etcd)
+	})
+	if len(files) > 1 {
+		found = append(found, nodecheck.Finding{Problem: "etcd has several manifests: " + strings.Join(files, ", "), Fix: "move the wrong one to another folder"})
+	}
+	return found
+}
+
+func checkWritable(dir string) error {
+	file, err := os.CreateTemp(dir, ".kubectl-etcd-")
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Close(), os.Remove(file.Name()))
+}

@@ -1,0 +1,104 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+)
+
+// The kinds of obstacles that a recovery makes of these findings, and of a lost member that runs.
+const (
+	AddressKind = "address"
+	VolumeKind  = "volume"
+	QuotaKind   = "quota"
+	LockKind    = "lock"
+	LostKind    = "lost"
+	CAKind      = "ca"
+	VersionKind = "version"
+)
+
+// ErrNoData is for a recovery from the data of a node that has none.
+var ErrNoData = errors.New("this node has no data of etcd")
+
+// Finding is a problem of a node, and what to do there. A command in Fix is at its end.
+type Finding struct{ Problem, Fix string }
+
+// checksHostsOf returns the hosts in a flag with URLs.
+func checksHostsOf(host node.Host, part node.Part, flag string) (hosts []string) {
+	for text := range strings.SplitSeq(host.Setting(part, flag), ",") {
+		if u, err := url.Parse(text); err == nil && strings.HasPrefix(u.Scheme, "http") && u.Hostname() != "" && !strings.Contains(text, "$") {
+			hosts = append(hosts, u.Hostname())
+		}
+	}
+	return hosts
+}
+
+// has reports whether a host may be an address of this machine.
+func has(host string) bool {
+	listener, err := (&net.ListenConfig{}).Listen(context.Background(), "tcp", net.JoinHostPort(host, "0"))
+	if err == nil {
+		_ = listener.Close() // nothing has connected
+	}
+	return !errors.Is(err, syscall.EADDRNOTAVAIL)
+}
+
+// Addresses finds the addresses in etcd's manifest that this node doesn't have.
+func Addresses(host node.Host) (found []Finding) {
+	var hosts []string
+	for _, flag := range []string{"initial-advertise-peer-urls", "listen-peer-urls", "listen-client-urls", "listen-metrics-urls"} {
+		hosts = append(hosts, checksHostsOf(host, node.Etcd, flag)...)
+	}
+	slices.Sort(hosts)
+	for _, gone := range slices.DeleteFunc(slices.Compact(hosts), has) {
+		holder, place := "etcd's manifest", "the manifests in "+path.Dir(host.Config(node.Etcd))
+		if !host.Pod(node.Etcd) {
+			holder, place = "etcd", host.Config(node.Etcd)
+		}
+		problem := holder + " has the address " + gone + ", which this node doesn't have"
+		if own := OwnAddresses(); len(own) > 0 {
+			problem += " (it has " + strings.Join(own[:min(len(own), 3)], ", ") + ")"
+		}
+		found = append(found, Finding{problem, "give the node the address " + gone + " again; that may be all that etcd needs\n" +
+			"or write the new address into " + place + " and into the kubeconfigs; the next run names the certificates that lack it"})
+	}
+	return found
+}
+
+// Volume finds a data directory that is not on the node's disk. etcd would not see the new data there.
+func Volume(host node.Host) []Finding {
+	if !host.Pod(node.Etcd) {
+		return nil
+	}
+	manifest, dir := host.Config(node.Etcd), host.Setting(node.Etcd, "data-dir")
+	pod, err := discover.ReadStaticPod(manifest)
+	if err != nil || dir == "" || discover.StaticContainer(pod) == nil { // a recovery has moved it away
+		return nil
+	}
+	var mount corev1.VolumeMount
+	for _, m := range discover.StaticContainer(pod).VolumeMounts {
+		if strings.HasPrefix(path.Clean(dir)+"/", strings.TrimSuffix(path.Clean(m.MountPath), "/")+"/") && len(m.MountPath) > len(mount.MountPath) {
+			mount = m
+		}
+	}
+	switch {
+	case !slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name && v.HostPath != nil }):
+		return []Finding{{
+			fmt.Sprintf("etcd's --data-dir %s is not on a hostPath volume, so etcd keeps its data inside its container, and would not see the new data", dir),
+			fmt.Sprintf("set both the hostPath and the mountPath of etcd's data volume to %s, in %s", dir, manifest),
+		}}
+	case mount.ReadOnly:
+		return []Finding{{fmt.Sprintf("etcd's --data-dir %s is on a read-only volume", dir), fmt.Sprintf("delete readOnly from the mount %s in %s", mount.Name, manifest)}}
+	}
+	return nil
+}

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package check
+
+func readDisk(string) *Disk { return nil }

@@ -1,0 +1,52 @@
+package past
+
+import (
+	"encoding/base64"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+)
+
+func object(kind, password string) map[string]any {
+	encoded := base64.StdEncoding.EncodeToString([]byte(password + "\n"))
+	return map[string]any{
+		"kind": kind, "data": map[string]any{"password": encoded, "same": "eA=="}, "stringData": map[string]any{"password": password},
+		"metadata": map[string]any{
+			"annotations": map[string]any{"example.com/original": fmt.Sprintf("%x", password), "same": "older-password"},
+			"labels":      map[string]any{"copy": "v-" + password, "encoded": strings.TrimRight(encoded, "="), "chart": fmt.Sprint("db-", len(password))},
+		},
+	}
+}
+
+func TestPair(t *testing.T) {
+	earlier, later := object("Secret", "hunter2"), object("Secret", "correcthorse")
+	want := func(changed, chart string) map[string]any {
+		return map[string]any{
+			"kind": "Secret", "data": map[string]any{"password": changed, "same": Concealed}, "stringData": map[string]any{"password": changed},
+			"metadata": map[string]any{
+				"annotations": map[string]any{"example.com/original": changed, "same": Concealed},
+				"labels":      map[string]any{"copy": changed, "encoded": changed, "chart": chart},
+			},
+		}
+	}
+	if was, is := ConcealPair(earlier, later); !reflect.DeepEqual(was, want(ConcealedOther, "db-7")) || !reflect.DeepEqual(is, want(Concealed, "db-12")) {
+		t.Errorf("got\n%v\n%v", was, is)
+	}
+	if !reflect.DeepEqual(earlier, object("Secret", "hunter2")) {
+		t.Errorf("the argument was changed: %v", earlier)
+	}
+	if was, is := ConcealPair(nil, later); was != nil || !reflect.DeepEqual(is, want(Concealed, "db-12")) {
+		t.Errorf("without an earlier state: %v, %v", was, is)
+	}
+	if was, _ := ConcealPair(object("ConfigMap", "a"), object("ConfigMap", "b")); !reflect.DeepEqual(was, object("ConfigMap", "a")) {
+		t.Errorf("a ConfigMap is hidden: %v", was)
+	}
+}
+
+func TestText(t *testing.T) {
+	got := ConcealText(`policy x: "hunter2" (aHVudGVyMgo=) is weak, unlike visible`, object("Secret", "hunter2"), object("ConfigMap", "visible"))
+	if want := `policy x: "(not shown)" ((not shown)=) is weak, unlike visible`; got != want {
+		t.Errorf("got %s", got)
+	}
+}

@@ -1,0 +1,184 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"time"
+
+	"gocloud.dev/blob"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// Kind is what a path or an address names.
+type Kind int
+
+const (
+	// KindSnapshot is for Spec.Path: a file, a data directory, an object in a bucket, or a snapshot of k3s or RKE2.
+	KindSnapshot Kind = iota
+	// KindArchive is for Archive.Location.
+	KindArchive
+	// KindFolder is a folder in which neither is seen. It may be a damaged one of either.
+	KindFolder
+	// KindUnknown is a word that names nothing on this machine.
+	KindUnknown
+)
+
+// snapshotName matches the usual endings of a snapshot, and the default names of k3s and RKE2.
+var snapshotName = regexp.MustCompile(`(?i)\.(db|snap|snapshot|age|gz|tgz|zst|xz|bz2|tar|zip)$|^(etcd-snapshot|on-demand)-.*-\d{10}$`)
+
+// KindOf says what an argument of a command names. It asks no store, so an object is known only by its name.
+func KindOf(text string) Kind {
+	if IsAddress(text) {
+		if _, name := splitAddress(text); snapshotName.MatchString(name) {
+			return KindSnapshot
+		}
+		return KindArchive
+	}
+	switch info, err := os.Stat(text); {
+	case err != nil && !IsNativeName(text):
+		return KindUnknown
+	case err != nil || !info.IsDir() || HasDatabase(text):
+		return KindSnapshot
+	}
+	for _, pattern := range []string{"*/*/*/timeline.json", "*/timeline.json"} { // a location, or one archive in it
+		if found, _ := fs.Glob(os.DirFS(text), pattern); len(found) > 0 {
+			return KindArchive
+		}
+	}
+	return KindFolder
+}
+
+// IsAddress reports whether a text is a URL, such as s3://bucket/etcd, and no path.
+func IsAddress(text string) bool { return strings.Contains(text, "://") }
+
+// splitAddress returns the location of an object's folder, and the object's name. That is empty for a bucket or a folder.
+func splitAddress(address string) (folder, name string) {
+	place, options, hasOptions := strings.Cut(address, "?")
+	folder, name = path.Split(place)
+	if hasOptions {
+		folder += "?" + options
+	}
+	if _, err := store.ParseLocation(folder); err != nil {
+		return address, ""
+	}
+	return folder, name
+}
+
+// ObjectError means that an address was taken for an archive and is a single object, or the other way round.
+type ObjectError struct {
+	Address string
+	Exists  bool
+}
+
+func (e *ObjectError) Error() string {
+	if e.Exists {
+		return e.Address + " is a single object, and no archive"
+	}
+	return "the bucket has no object with that name"
+}
+
+// withObject calls use for the object at an address, with a's access to the store. It returns an ObjectError if there is none.
+func (a Archive) withObject(ctx context.Context, address string, use func(b *store.Bucket, name string) error) (err error) {
+	folder, name := splitAddress(address)
+	if name == "" {
+		return &ObjectError{Address: address}
+	}
+	a.Location = folder
+	bucket, err := a.openBucket(ctx, false)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, bucket.Close()) }()
+	if _, err := bucket.Attributes(ctx, name); errors.Is(err, store.ErrNotFound) {
+		return &ObjectError{Address: address}
+	} else if err != nil {
+		return err
+	}
+	return use(bucket, name)
+}
+
+// download writes the object at f.path to w.
+func (f file) download(ctx context.Context, w io.Writer) error {
+	return f.Archive.withObject(ctx, f.path, func(b *store.Bucket, name string) error { return b.Download(ctx, name, w, nil) })
+}
+
+// unlessObject returns err, which says why a.Location has no archive, unless the reason is that it is a single object, or a
+// folder of snapshots.
+func (a Archive) unlessObject(ctx context.Context, bucket *store.Bucket, err error) error {
+	if none, ok := errors.AsType[*NoArchiveError](err); !ok || len(none.Others) > 0 {
+		return err
+	}
+	if !IsAddress(a.Location) || a.withObject(ctx, a.Location, func(*store.Bucket, string) error { return nil }) != nil {
+		return unlessSnapshots(ctx, bucket, err)
+	}
+	return &ObjectError{Address: bucket.String(), Exists: true}
+}
+
+// SnapshotsError means that a folder was taken for an archive or a data directory, and has snapshot files.
+type SnapshotsError struct {
+	Folder string
+	Newest string // the path or the address of the one that was written last
+	Files  []SnapshotFile
+}
+
+// SnapshotFile is a file that is named like a snapshot. It was not read.
+type SnapshotFile struct {
+	Name  string    `json:"name"`
+	Time  time.Time `json:"time"` // from its name, because a copy is newer; or else when it was written
+	Bytes int64     `json:"bytes"`
+}
+
+func snapshotFile(o *blob.ListObject) SnapshotFile {
+	at, err := time.Parse("20060102T150405Z", timeInName.FindString(o.Key))
+	if err != nil {
+		at = o.ModTime
+	}
+	return SnapshotFile{Name: o.Key, Time: at, Bytes: o.Size}
+}
+
+func (e *SnapshotsError) Error() string {
+	return e.Folder + " is a folder of snapshot files, and no archive or data directory"
+}
+
+// mostListed limits the search for snapshots.
+const mostListed = 100_000
+
+// unlessSnapshots returns err, which says why a folder can't be read, unless it has snapshot files.
+func unlessSnapshots(ctx context.Context, folder *store.Bucket, err error) error {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	newest, list := &blob.ListObject{}, folder.List(&blob.ListOptions{Delimiter: "/"})
+	var files []SnapshotFile
+	for range mostListed {
+		o, failed := list.Next(ctx)
+		if failed != nil {
+			break
+		}
+		if !etcdName.MatchString(o.Key) || !snapshotName.MatchString(o.Key) || notOffered.MatchString(o.Key) {
+			continue
+		}
+		files = append(files, snapshotFile(o))
+		if !o.ModTime.Before(newest.ModTime) {
+			newest = o
+		}
+	}
+	if newest.Key == "" {
+		return err
+	}
+	place, _, _ := strings.Cut(folder.String(), "?")
+	return &SnapshotsError{folder.String(), strings.TrimSuffix(place, "/") + "/" + newest.Key + folder.String()[len(place):], files}
+}
+
+var (
+	etcdName   = regexp.MustCompile(`etcd|snapshot|on-demand|\.db`)
+	timeInName = regexp.MustCompile(`\d{8}T\d{6}Z`)
+	// notOffered matches the files of a data directory, the bases of an archive, and snapshots that may lack data.
+	notOffered = regexp.MustCompile(`\.snap\.db$|^base-[0-9a-f]{16}-|-doubtful\.db`)
+)

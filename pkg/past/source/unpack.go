@@ -1,0 +1,97 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+// unpacked is the snapshot in a user's file. Its sha256 is checked, if it has one.
+type unpacked struct {
+	*snapshot.Found
+	close  func() error
+	member string // its folder in the file, if that has a whole data directory
+}
+
+// unpack opens the file. If it needs a temporary file, that is encrypted, and in dir or else the scratch folder.
+func (f file) unpack(ctx context.Context, dir string) (*unpacked, error) {
+	if info, err := os.Stat(f.path); f.path == "-" || err == nil && info.Mode()&fs.ModeNamedPipe != 0 {
+		f.notice("reading the snapshot from a pipe, until that ends")
+	}
+	data, err := f.read(ctx, snapshot.UnpackOptions{Stdin: f.Stdin, Identities: f.Identities, Scratch: func(size int64) (_ *durable.Scratch, err error) {
+		if dir == "" {
+			if dir, err = ScratchDir(f.Scratch); err != nil {
+				return nil, err
+			}
+		}
+		if err := restore.CheckRoom("the unpacked snapshot", size, dir); err != nil {
+			return nil, err
+		}
+		return durable.NewScratch(dir)
+	}, OnUnread: func() {
+		f.warn(warning.Advisory("%s goes on for very long after its first snapshot, and the rest is not read", f.path))
+	}})
+	if err != nil {
+		return nil, f.failed(err)
+	}
+	found, err := snapshot.Find(ctx, data, data.Size())
+	if err == nil && found.Bare && errors.Is(snapshot.ExplainPacking(data, snapshot.ErrDamaged), snapshot.ErrLineEnds) { // its size fits by chance
+		err = snapshot.ErrDamaged
+	}
+	if err != nil {
+		return nil, errors.Join(f.failed(snapshot.ExplainPacking(data, err)), data.Close())
+	}
+	if found.Stray > 0 {
+		f.notice("note: %s has %s besides the snapshot; only the snapshot is read, so there is nothing to do", f.path, etcd.Count(found.Stray, "byte"))
+	}
+	packed, _ := data.(snapshot.PackedDataDir)
+	return &unpacked{found, data.Close, packed.Member}, nil
+}
+
+// read opens the file, or fetches the snapshot with its name or address into an encrypted temporary file.
+func (f file) read(ctx context.Context, o snapshot.UnpackOptions) (snapshot.Unpacked, error) {
+	if IsAddress(f.path) {
+		return snapshot.FetchPacked(ctx, f.path, f.download, o)
+	}
+	if !f.Fetches() {
+		return snapshot.Unpack(ctx, f.path, o)
+	}
+	return snapshot.FetchPacked(ctx, f.path, func(ctx context.Context, w io.Writer) error { return f.Fetch(ctx, f.path, w) }, o)
+}
+
+// failed adds the file's name to an error.
+func (f file) failed(err error) error {
+	if own, ok := errors.AsType[*fs.PathError](err); ok && own.Path == f.path {
+		err = own.Err
+	}
+	return &fs.PathError{Op: "read snapshot", Path: f.path, Err: err}
+}
+
+// bareWarning is for a database without a sha256.
+func (f file) bareWarning(u *unpacked) warning.Warning {
+	if u.member != "" {
+		return warning.Advisory("%s has a whole data directory, and only its database is read; for the newest writes, unpack it and restore that folder", f.path)
+	}
+	return warning.Advisory("%s is a database without a checksum: a changed value can't be noticed, "+
+		"and the newest writes may be only in its member's write-ahead log", f.path)
+}
+
+// PackedDirError means that a tar or zip file has a data directory, whose write-ahead log can't be read in there.
+type PackedDirError struct {
+	Member string // the path of its folder member in that file
+}
+
+func (e *PackedDirError) Error() string {
+	return fmt.Sprintf("it is a packed data directory (%q), and no snapshot: its newest writes are in its write-ahead log", e.Member)
+}
+
+func (e *PackedDirError) Unwrap() error { return snapshot.ErrNoChecksum }

@@ -1,0 +1,143 @@
+package recover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+)
+
+// Survivor is the newest data that is left on the nodes.
+type Survivor struct {
+	Member   string
+	Revision int64 // 0 if no node has usable data
+	Trail    Trail
+	Err      error // why Trail is not known
+}
+
+// Comparison is what the known archives have beyond a [Survivor].
+type Comparison struct {
+	// Newer is the newest state that can be restored, if that is in an archive, and Known is that archive. The caller closes it.
+	Newer *source.Plan
+	Known source.Known
+	// Archive is for [Propose]: Newer, or else the newest archive. It is nil if there is none.
+	Archive *ArchiveSource
+	// Unused has an error for each archive that may have a newer state, and can't be used.
+	Unused []error
+	// Forgone is the highest revision that is known of those, or 0.
+	Forgone int64
+}
+
+// OrderError means that an archive has a higher revision than other data, but ended earlier.
+type OrderError struct {
+	Archive source.Known
+	Other   source.End
+}
+
+func (e *OrderError) Error() string {
+	return fmt.Sprintf("it is not known whether %s, is the newest: it has a higher revision, but ends at %s, and the cluster went on until %s",
+		e.Archive, e.Archive.End.Time.UTC().Format(time.RFC3339), e.Other.Time.UTC().Format(time.RFC3339))
+}
+
+// CompareArchives looks for newer data than the survivor's in every archive that s or the survivor names. It needs a private key
+// only for an archive whose listing shows a higher revision.
+func CompareArchives(ctx context.Context, s source.Spec, left Survivor) (c Comparison) {
+	var stored []source.StoredAgent
+	for _, w := range left.Trail.Writers {
+		stored = append(stored, source.StoredAgent(w))
+	}
+	known := source.KnownArchives(ctx, s, left.Trail.Cluster, stored)
+	if err := left.blindSpot(); err != nil && len(known) == 0 {
+		c.Unused = append(c.Unused, err)
+	}
+	if err := oneCluster(known); err != nil {
+		return Comparison{Unused: []error{err}}
+	}
+	slices.SortStableFunc(known, func(a, b source.Known) int { return cmp.Compare(b.Highest, a.Highest) })
+	newest := left.Revision
+	for _, k := range known {
+		switch {
+		case k.Err != nil:
+			c.Unused = append(c.Unused, fmt.Errorf("%s, may have newer data, but can't be read: %w", k, k.Err))
+		case k.Highest > newest:
+			if err := c.try(ctx, s, k, newest, left.rivals(known)); err != nil {
+				c.Unused, c.Forgone = append(c.Unused, err), max(c.Forgone, k.Highest)
+			}
+		case c.Archive == nil && k.End.Revision > 0:
+			c.Archive = &ArchiveSource{Plan: &restore.ArchivePlan{Revision: segment.Revision(k.End.Revision)}, Highest: k.Highest}
+		}
+		if c.Newer != nil {
+			newest = int64(c.Newer.Revision)
+		}
+	}
+	return c
+}
+
+// blindSpot returns an error if the survivor's data may name an archive that was not found.
+func (left Survivor) blindSpot() error {
+	switch {
+	case left.Revision == 0:
+	case left.Err != nil:
+		return fmt.Errorf("it is not known whether an agent has a newer backup: look for it in the data of %s: %w", left.Member, left.Err)
+	case left.Trail.Unread:
+		return fmt.Errorf("an agent may have a newer backup, but %s can't decrypt its settings: %w", left.Member, source.ErrNoLocation)
+	}
+	return nil
+}
+
+// rivals returns the data whose times show whether an archive is of an earlier history.
+func (left Survivor) rivals(known []source.Known) (ends []source.End) {
+	if left.Revision > 0 {
+		return []source.End{{Revision: left.Revision, Time: left.Trail.Time}}
+	}
+	for _, k := range known {
+		ends = append(ends, k.End)
+	}
+	return ends
+}
+
+// oneCluster refuses the archives of several clusters. They are all known if no node can say which cluster this is.
+func oneCluster(known []source.Known) error {
+	var choices []source.Candidate
+	for _, k := range known {
+		if k.Cluster != "" && !slices.ContainsFunc(choices, func(c source.Candidate) bool { return c.Cluster == k.Cluster }) {
+			choices = append(choices, k.Candidate)
+		}
+	}
+	if len(choices) > 1 {
+		return &source.SeveralFoundError{Choices: choices}
+	}
+	return nil
+}
+
+// try takes an archive if it can restore a later revision than newest. It reads all of that, so that the user can still do
+// without an archive that is damaged, or has another key.
+func (c *Comparison) try(ctx context.Context, s source.Spec, k source.Known, newest int64, rivals []source.End) error {
+	if at := slices.IndexFunc(rivals, k.End.Contradicts); at >= 0 {
+		return &OrderError{k, rivals[at]}
+	}
+	s.Archive = k.Reader
+	plan, err := source.PlanArchive(ctx, s, source.Latest())
+	if err == nil && int64(plan.Revision) <= newest { // the higher one is of a recovery that was given up, or is not trusted
+		return plan.Close()
+	}
+	if err == nil {
+		if err = plan.Check(ctx); err != nil {
+			err = errors.Join(err, plan.Close())
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%s, has newer data, up to revision %d, but can't be used: %w", k, k.Highest, err)
+	}
+	if c.Newer != nil {
+		_ = c.Newer.Close() // only read
+	}
+	c.Newer, c.Known, c.Archive = plan, k, &ArchiveSource{Plan: plan.ArchivePlan, Highest: plan.Highest}
+	return nil
+}

@@ -1,0 +1,143 @@
+package recover
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+)
+
+// ExamineNode is [Proposal.Examine] for what one node can find out by itself.
+func ExamineNode(ctx context.Context, n *Node, r Wish, overruled []ObstacleKind) error {
+	found := n.Obstacles()
+	if r.Snapshot == "" && !r.namesBackup() && !r.Survivor && !r.Back { // it takes part in another node's recovery
+		found = slices.Concat(found, peerObstacles(n), obstaclesOf(n, nodecheck.FlagsKind, nodecheck.Servers(ctx, n.Runner())))
+	}
+	if r.DryRun { // a real run begins with both
+		found = append(found, n.Meet(ctx, nil, r.Port)...)
+		if info, err := os.Stat(r.Snapshot); err == nil {
+			found = append(found, n.Lacks(Needs{Size: info.Size()})...)
+		}
+	}
+	if err := RefuseObstacles(found, overruled); err != nil || !r.Survivor {
+		return err
+	}
+	return n.CheckSurvivor(ctx, r.Options)
+}
+
+// NodeCall is who takes part in a recovery that one node proposes.
+type NodeCall struct {
+	Members []ListedMember
+	Others  []OtherMember // that a source lists, and that are left out
+	Lists   []MemberList  // of all sources
+}
+
+// UnknownError means that members would have to take part whose names or addresses no source knows.
+type UnknownError struct{ Members []string }
+
+func (e *UnknownError) Unwrap() error { return ErrRefused }
+
+func (e *UnknownError) Error() string {
+	return fmt.Sprintf("%v: %s may be a member, but this node doesn't know both its name and its address", ErrRefused, strings.Join(e.Members, ", "))
+}
+
+// SilentError means that the recovery would wait for members whose machines don't answer.
+type SilentError struct{ Members []string }
+
+func (e *SilentError) Unwrap() error { return ErrRefused }
+
+func (e *SilentError) Error() string {
+	return fmt.Sprintf("%v: %s must take part, but no machine answers there", ErrRefused, strings.Join(e.Members, " and "))
+}
+
+// PlanOnNode chooses the members of the recovery that a node proposes, and checks what depends on them and on the backup.
+// backup is nil if the data is the node's own.
+func PlanOnNode(ctx context.Context, left Look, backup *Review, lost []string, overruled []ObstacleKind) (p NodeCall, err error) {
+	host, lists := left.Runner(), left.Lists
+	found := slices.Clone(left.Obstacles)
+	if backup != nil {
+		if lists = slices.Concat(lists, backup.Lists); left.Revision < backup.Revision || left.Damage != "" && len(left.Members) < 2 {
+			lists = BindMembers(lists)
+		}
+		found = append(found, left.Lacks(Needs{Restored: backup.Size})...)
+	}
+	p.Lists = lists
+	chosen := MemberAlone(ctx, host, lists, ListedMember{Name: left.Member, PeerURLs: left.PeerURLs}, lost)
+	if p.Members, p.Others = chosen.Planned, chosen.Others; len(chosen.Unknown) > 0 {
+		return p, &UnknownError{chosen.Unknown}
+	}
+	if outside := Unhosted(p.Members, lists); host.System().Plain() && len(outside) > 0 && !slices.Contains(overruled, nodecheck.LostKind) {
+		return p, &node.ByHandError{System: host.System(), Err: fmt.Errorf("%w: no control plane node has the address of %s", ErrRefused, strings.Join(outside, " or "))}
+	}
+	if len(chosen.Silent) > 0 && !slices.Contains(overruled, ClosedPeerPort) {
+		return p, &SilentError{chosen.Silent}
+	}
+	for _, o := range p.Others {
+		if f, runs := LeftRunning(o); runs {
+			found = append(found, Obstacle{Kind: nodecheck.LostKind, Member: o.Label(), Problem: f.Problem, Fix: f.Fix})
+		}
+	}
+	if len(p.Members) > 1 {
+		found = append(found, peerObstacles(&left.Node)...)
+	}
+	found = append(found, obstaclesOf(&left.Node, nodecheck.FlagsKind, nodecheck.Servers(ctx, host), nodecheck.Peers(ctx, host, MemberTargets(p.Members)))...)
+	return p, RefuseObstacles(found, overruled)
+}
+
+func peerObstacles(n *Node) []Obstacle {
+	return obstaclesOf(n, BadCertificate, nodecheck.PeerCertificates(n.Runner()))
+}
+
+func obstaclesOf(n *Node, kind ObstacleKind, findings ...[]nodecheck.Finding) (found []Obstacle) {
+	for _, f := range slices.Concat(findings...) {
+		found = append(found, Obstacle{Kind: kind, Member: n.Member, Problem: f.Problem, Fix: f.Fix})
+	}
+	return found
+}
+
+// QuestionOnNode returns what a person must agree to on one node. There is no question if the node only takes part in a
+// recovery, or resumes one. journal may be nil.
+func QuestionOnNode(journal *Journal, o Options) Question {
+	finished := journal != nil && journal.State.Plan != nil && (journal.State.Phase == Done || !journal.UnderWay() && journal.State.Plan.Undoes != "")
+	resumes := journal.UnderWay() && (o.Snapshot == "" || journal.State.Phase != Joined) // until then, another snapshot replaces the plan
+	switch {
+	case resumes && len(journal.State.Plan.Among(o.Lost)) > 0:
+		return AskLostMeanwhile
+	case resumes && !o.Back:
+		return NoQuestion
+	case o.Back && finished:
+		return AskUndo
+	case o.Survivor && o.Snapshot == "":
+		return AskOwnData
+	case o.Snapshot != "":
+		return AskSnapshot
+	}
+	return NoQuestion
+}
+
+// Prover returns the member whose node tests the control plane after a recovery: the one that had the data, unless it
+// was lost meanwhile.
+func Prover(plan *Plan, lost []string) string {
+	for _, m := range plan.Members {
+		if slices.Contains(lost, plan.From) && !slices.Contains(lost, m.Name) {
+			return m.Name
+		}
+	}
+	return plan.From
+}
+
+// WarningsOnNode returns the risks of restoring a backup on one node. Pass the revision of the node's own data, or 0 if
+// it can't be read.
+func WarningsOnNode(revision int64, backup *Review) []Warning {
+	switch {
+	case revision < backup.Revision:
+		return []Warning{WarnBackupMembers, WarnMovedPods}
+	case revision == backup.Revision:
+		return []Warning{WarnMovedPods}
+	}
+	return nil
+}

@@ -1,0 +1,76 @@
+package recover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Earlier is a recovery that began before this request, and takes the place of a new one.
+type Earlier struct {
+	// UnderWay means that a node has not finished it. Otherwise only its result is still to be shown.
+	UnderWay bool
+	// Revision and Question are set if it is under way.
+	Revision int64
+	Question Question
+	// Abandoned means that the request gives it up. An undo of a finished recovery is not given up, but goes on.
+	Abandoned bool
+	// Rebuild means that it is that of a machine without old data.
+	Rebuild bool
+
+	jobs        []RemoteJob // if it is under way
+	unseen      []*Remote   // if not: the nodes with a result
+	giveUpAfter time.Duration
+	unreached   error // a member that takes part did not answer
+}
+
+// NextAction returns the earlier recovery that the request continues or abandons, or nil if a new one may start. It returns
+// [ErrOther] if the request names a backup while another recovery is under way, and [ErrNodes] if the
+// nodes don't belong together. It does no I/O.
+func NextAction(nodes []*Remote, r Wish) (*Earlier, error) {
+	if err := CheckNodes(nodes, r.Lost); err != nil {
+		return nil, err
+	}
+	if busy := UnderWay(nodes); busy != nil {
+		return resume(nodes, busy, r)
+	}
+	unseen := slices.DeleteFunc(slices.Clone(nodes), func(n *Remote) bool { return n.Request != r.ID() })
+	if len(unseen) == 0 || !Quorum(nodes) || r.DryRun {
+		return nil, nil
+	}
+	last := unseen[0].State
+	return &Earlier{
+		Abandoned: r.Back && last.Phase == Returned && last.Plan.Undoes == "", Rebuild: last.Bare,
+		unseen: unseen, giveUpAfter: r.GiveUpAfter, unreached: Unreached(nodes, last.Plan, r.Lost),
+	}, nil
+}
+
+// resume returns how the unfinished recovery of the node busy goes on.
+func resume(nodes []*Remote, busy *Remote, r Wish) (*Earlier, error) {
+	plan, job := busy.State.Plan, r.job()
+	other := busy.Request != job.Request
+	if other && r.namesBackup() {
+		return nil, fmt.Errorf("%w, to revision %d", ErrOther, plan.Revision)
+	}
+	e := &Earlier{UnderWay: true, Revision: plan.Revision, Abandoned: r.Back && plan.Undoes == "", unreached: Unreached(nodes, plan, r.Lost)}
+	if e.Rebuild = busy.State.Bare; other && !r.Back {
+		e.Question, job.Request = AskFinishOther, busy.Request
+	}
+	if len(plan.Among(r.Lost)) > 0 {
+		e.Question = AskLostMeanwhile
+	}
+	e.jobs = Resume(nodes, job)
+	return e, nil
+}
+
+// Finish lets the nodes go on, and waits for their result. notice gets what they report, from several goroutines.
+func (e *Earlier) Finish(ctx context.Context, notice func(string)) (proof *Proof, err error) {
+	if e.UnderWay {
+		proof, err = RunOnNodes(ctx, e.jobs, notice)
+	} else {
+		proof, err = FollowNodes(ctx, e.unseen, e.giveUpAfter, notice)
+	}
+	return proof, cmp.Or(err, e.unreached)
+}

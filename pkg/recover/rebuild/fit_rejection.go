@@ -1,0 +1,53 @@
+package rebuild
+
+import "fmt"
+
+// Misfit is the kind of a [Rejection].
+type Misfit string
+
+// The reasons for which a rebuild can't use a set of files.
+const (
+	NoFiles      Misfit = "noFiles"
+	Sealed       Misfit = "sealed"  // none of the private keys opens it
+	Damaged      Misfit = "damaged" // or not from a trusted writer
+	Incomplete   Misfit = "incomplete"
+	Unsupported  Misfit = "unsupported" // no files can rebuild this kind of cluster
+	ExternalCA   Misfit = "externalCA"
+	OtherCA      Misfit = "otherCA"
+	ExpiredCA    Misfit = "expiredCA"
+	OtherVersion Misfit = "otherVersion"
+	Unreadable   Misfit = "unreadable" // an API server with these files could not read an object
+	OtherTokens  Misfit = "otherTokens"
+)
+
+// Rejection says why a set of files doesn't fit.
+type Rejection struct {
+	Origin  FilesOrigin `json:"origin,omitzero"`
+	Reason  Misfit      `json:"reason"`
+	Problem string      `json:"problem"`
+	Next    string      `json:"next"` // the next step
+
+	passed int // checks
+}
+
+func (r *Rejection) Error() string {
+	if r.Reason == NoFiles {
+		return r.Problem
+	}
+	return fmt.Sprintf("the node files of %s can't be used: %s", r.Origin, r.Problem)
+}
+
+// unseen reports whether the set could not be opened.
+func (r *Rejection) unseen() bool { return r.Reason == Sealed || r.Reason == Damaged }
+
+func reject(reason Misfit, next, format string, values ...any) *Rejection {
+	return &Rejection{Reason: reason, Problem: fmt.Sprintf(format, values...), Next: next}
+}
+
+// Next steps that several rejections share.
+const (
+	nextTar    = "pass a tar file of a control plane node's /etc/kubernetes with --node-files"
+	nextAdd    = "pass a tar file that has it, with the other files, in --node-files"
+	nextSame   = "use files and a backup of the same cluster and time"
+	nextByHand = "set up the control plane in the way that it was first set up, and restore etcd before an API server starts"
+)

@@ -1,0 +1,138 @@
+package recover
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+)
+
+// This part of the package starts a recovery on all control plane nodes from another machine, and follows it.
+//
+// It needs only a root [Shell] on each node: by SSH, or through a pod. [OpenNodes] copies this program there, and looks at
+// what is left. A pure function chooses a [RemoteJob] for each node, and [RunOnNodes] starts them. From then on the nodes don't need
+// the caller: they work as if a person had started package recover on each. [ServeCaller] is the nodes' side.
+
+// Home is the folder on each node that has this program, and the job with its log.
+const Home = node.Home
+
+// Program is where each node has this program.
+const Program = Home + "/" + node.Program
+
+// ErrProgram means that the program to copy can't run on a node.
+var ErrProgram = node.ErrBuild
+
+// remoteAnswerLimit is how long a node may take to answer a short request. It includes the start of a pod.
+const remoteAnswerLimit = 3 * time.Minute
+
+// workLimit is how long a node may be silent. It takes the longest to verify a large backup on a slow disk.
+const workLimit = 30 * time.Minute
+
+// Shell runs a script as root on one node. stdin may be nil.
+type Shell func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error
+
+// SSH returns a Shell that uses the system's ssh with its configuration, which also verifies the host's key.
+func SSH(destination string) Shell { return Shell(node.SSH(destination)) }
+
+// Target is a way to access a node.
+type Target struct {
+	Name  string // for messages
+	Host  string // the address that its member must have, if that is known: names repeat in other clusters
+	Shell Shell
+	// Parallel means that the shell never asks the user anything, so it may be opened together with others.
+	Parallel bool
+}
+
+// Remote is a control plane node that has answered.
+type Remote struct {
+	Look
+	// Request is the request of the node's last job, until a caller has shown how it ended.
+	Request string `json:"request,omitempty"`
+	// Apart means that its etcd has become a cluster of one, with a lower revision than another node. Its data isn't used.
+	Apart bool `json:"apart,omitempty"`
+	// Examines is false if the node's program is too old for [Obstacles] and [LossOf].
+	Examines bool `json:"examines,omitempty"`
+	// Now is the node's time when it answered, and Ahead how far that was ahead of this machine's.
+	Now   time.Time     `json:"now,omitzero"`
+	Ahead time.Duration `json:"-"`
+
+	shell node.Shell
+	job   *RemoteJob // the job to start
+}
+
+// OpenNodes copies this program to each target that doesn't have it, and looks at the node. program is the file to copy; by
+// default the running one. It returns the nodes that have answered, the one with the newest data first, and why the
+// others have not.
+func OpenNodes(ctx context.Context, targets []Target, program string, notice func(string)) (nodes []*Remote, failed []error) {
+	own, err := node.ProgramFinder{Notice: notice}.Load(ctx, program, nil)
+	if err != nil {
+		return nil, []error{err}
+	}
+	return OpenNodesWith(ctx, targets, own, notice)
+}
+
+// OpenNodesWith is [OpenNodes] for a program that is already loaded.
+func OpenNodesWith(ctx context.Context, targets []Target, own *node.Binary, notice func(string)) (nodes []*Remote, failed []error) {
+	var all []node.Target
+	for _, t := range targets {
+		all = append(all, node.Target{Name: t.Name, Shell: node.Shell(t.Shell), Parallel: t.Parallel})
+	}
+	nodes = make([]*Remote, len(all))
+	failed = own.Install(ctx, all, Program, notice, func(i int) error {
+		n := &Remote{shell: all[i].Shell}
+		if err := n.ask(ctx, request{Op: opLook}, n); err != nil {
+			return err
+		}
+		if host := targets[i].Host; host != "" && host != n.Host {
+			return fmt.Errorf("this is a node of another cluster: its etcd has the address %s, not %s", n.Host, host)
+		}
+		if !n.Now.IsZero() {
+			n.Ahead = time.Until(n.Now)
+		}
+		nodes[i] = n
+		return nil
+	})
+	nodes = slices.DeleteFunc(nodes, func(n *Remote) bool { return n == nil })
+	order(nodes)
+	return nodes, failed
+}
+
+// TrailOf is [Node.Trail] on another machine.
+func TrailOf(ctx context.Context, n *Remote) (trail Trail, err error) {
+	err = n.ask(ctx, request{Op: opTrail}, &trail)
+	return trail, err
+}
+
+// ask sends a short request.
+func (n *Remote) ask(ctx context.Context, r request, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, remoteAnswerLimit))
+	defer cancel()
+	return n.call(ctx, r, nil, answer)
+}
+
+// call runs [ServeCaller] on the node, and decodes its answer, unless answer is nil.
+func (n *Remote) call(ctx context.Context, r request, stdin io.Reader, answer any) error {
+	line, err := n.shell.UnlessSilent(workLimit).Ask(ctx, r.script(ctx), stdin)
+	if err != nil {
+		return withCodes(err, line)
+	}
+	if answer == nil {
+		return nil
+	}
+	if err := json.Unmarshal(line, answer); err != nil {
+		return fmt.Errorf("read the node's answer: %w", err)
+	}
+	return nil
+}
+
+func (r request) script(ctx context.Context) string {
+	r.Timeout = deadline.Timeout(ctx)
+	text, _ := json.Marshal(r) // it has only plain values
+	return "exec " + command.Join([]string{Program, "recover", "serve", string(text)})
+}

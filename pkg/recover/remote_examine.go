@@ -1,0 +1,161 @@
+package recover
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+)
+
+// meetLimit is how long the nodes try to reach each other. They don't all start at the same moment.
+const meetLimit = 20 * time.Second
+
+// NodeFindings are what the nodes have found out about their jobs in advance.
+type NodeFindings struct {
+	Obstacles []Obstacle
+	Others    []OtherMember // the members that a source lists, and that are left out
+	Size      int64         // about that of the restored database; 0 if it is not known
+
+	Machines MachineChanges // since the data that is restored
+}
+
+// Obstacles returns those that [Examine] finds.
+func Obstacles(ctx context.Context, jobs []RemoteJob) ([]Obstacle, error) {
+	found, err := Examine(ctx, jobs)
+	return found.Obstacles, err
+}
+
+// Examine asks all nodes what would make their jobs fail, and returns the answers. It changes nothing. The error is a
+// [MissingError] if a member runs that has no job, and is not named as lost.
+func Examine(ctx context.Context, jobs []RemoteJob) (f NodeFindings, err error) {
+	if f.Others, err = askOthers(ctx, jobs); err != nil {
+		return f, err
+	}
+	if missing := MissingMembers(f.Others); len(missing) > 0 {
+		return f, &MissingError{missing}
+	}
+	for _, o := range f.Others {
+		if found, runs := LeftRunning(o); runs {
+			f.Obstacles = append(f.Obstacles, Obstacle{Kind: nodecheck.LostKind, Member: o.Label(), Problem: found.Problem, Fix: found.Fix})
+		}
+	}
+	found, err := f.examineAll(ctx, jobs)
+	f.Obstacles = append(f.Obstacles, found...)
+	return f, err
+}
+
+// askOthers has all nodes ask the members that are left out whether they run.
+func askOthers(ctx context.Context, jobs []RemoteJob) ([]OtherMember, error) {
+	var own []string
+	for _, job := range jobs {
+		own = append(own, job.node.Addresses...)
+	}
+	peers, answers := PeerURLs(jobs[0].others(nil), own), make([]PeerAnswers, len(jobs))
+	failed := node.Each(jobs, func(i int, job RemoteJob) error {
+		if len(peers) == 0 || job.node.Lists == nil { // an older program can't ask
+			return nil
+		}
+		if err := job.node.ask(ctx, request{Op: opAsk, Peers: peers}, &answers[i]); err != nil {
+			return fmt.Errorf("%w: %s: %w", ErrRefused, job.node.Member, err)
+		}
+		return nil
+	})
+	all := PeerAnswers{}
+	for _, more := range answers {
+		all.Add(more)
+	}
+	return jobs[0].others(all), errors.Join(failed...)
+}
+
+// examineAll returns the obstacles on the nodes of the jobs, and sets f.Size and f.Machines.
+func (f *NodeFindings) examineAll(ctx context.Context, jobs []RemoteJob) ([]Obstacle, error) {
+	if slices.ContainsFunc(jobs, func(j RemoteJob) bool { return !j.node.Examines }) {
+		return nil, fmt.Errorf("%w: the program on the nodes is too old to check them in advance", errors.ErrUnsupported)
+	}
+	var needs Needs
+	if err := jobs[0].node.ask(ctx, request{Op: opNeeds, Job: &jobs[0]}, &needs); err != nil {
+		return nil, fmt.Errorf("%w: %s: %w", ErrRefused, jobs[0].node.Member, err)
+	}
+	if needs.Owner != nil && !jobs[0].OverrideOwner {
+		return nil, &ManagedError{Owner: *needs.Owner}
+	}
+	needs.Restored = cmp.Or(jobs[0].size, needs.Restored)
+	f.Size, f.Machines = needs.Restored, needs.Machines
+	text, err := json.Marshal(needs)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, remoteAnswerLimit))
+	defer cancel()
+	found := make([][]Obstacle, len(jobs))
+	failed := node.Each(jobs, func(i int, job RemoteJob) error {
+		if err := job.node.call(ctx, request{Op: opExamine, Job: &job}, bytes.NewReader(text), &found[i]); err != nil {
+			return fmt.Errorf("%w: %s: %w", ErrRefused, job.node.Member, err)
+		}
+		return nil
+	})
+	var all []Obstacle
+	met := slices.Concat(found...)
+	for _, job := range jobs {
+		met = append(met, job.node.Obstacles...)
+	}
+	for i, job := range jobs {
+		// A node that can't listen can't be reached either, or another program answers in its place.
+		all = slices.Concat(all, job.node.Obstacles, slices.DeleteFunc(found[i], func(o Obstacle) bool {
+			return slices.ContainsFunc(met, func(b Obstacle) bool {
+				busy := b.Kind == BusyPort && (o.Kind == ClosedPort || o.Kind == BadCertificate)
+				gone := b.Kind == nodecheck.AddressKind && (o.Kind == ClosedPort || o.Kind == ClosedPeerPort)
+				return b.Member == o.Member && (busy || gone)
+			})
+		}))
+	}
+	return all, errors.Join(failed...)
+}
+
+// examine is the node's side of Obstacles.
+func examine(ctx context.Context, n *Node, job *RemoteJob, in io.Reader) ([]Obstacle, error) {
+	var needs Needs
+	if err := json.NewDecoder(in).Decode(&needs); err != nil {
+		return nil, fmt.Errorf("read the request: %w", err)
+	}
+	if job.Received != "" { // it was checked before the backup took its share of the disk
+		needs.Size = 0
+	}
+	found := n.Lacks(needs)
+	if node.Recovery().Running() { // an earlier job has the port, and answers the others on it
+		return found, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, meetLimit))
+	defer cancel()
+	found = append(found, n.Meet(ctx, job.Members, job.Port)...)
+	ctx = context.WithoutCancel(ctx) // the meeting may have used up the time, and each of these has its own limit
+	for _, f := range append(nodecheck.Servers(ctx, n.Runner()), nodecheck.Peers(ctx, n.Runner(), job.Members)...) {
+		found = append(found, Obstacle{Kind: nodecheck.FlagsKind, Member: n.Member, Problem: f.Problem, Fix: f.Fix})
+	}
+	return found, nil
+}
+
+// LossOf returns what the jobs change in the data of the first one's node, by resource.
+func LossOf(ctx context.Context, jobs []RemoteJob) (report *restore.LossReport, err error) {
+	err = jobs[0].node.ask(ctx, request{Op: opLoss, Job: &jobs[0]}, &report)
+	return report, err
+}
+
+// data returns the path of the data that the first job offers to the others.
+func (j *RemoteJob) data(n *Node, journal *Journal) string {
+	if j.Received != "" {
+		return filepath.Join(inbox(n), filepath.Base(j.Received))
+	}
+	return n.Database(journal, j.Back)
+}

@@ -1,0 +1,77 @@
+package recover
+
+import (
+	"context"
+	"errors"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+)
+
+func TestStartLead(t *testing.T) {
+	for name, test := range map[string]struct {
+		lost   int // connections that break before one works
+		answer string
+		calls  int
+		err    string
+	}{
+		"the node comes back": {lost: 30, answer: "{}", calls: 31},
+		"the node stays away": {lost: 1000, calls: 121, err: io.ErrClosedPipe.Error()},
+		"the node refuses":    {answer: `{"Error":"no"}`, calls: 1, err: "no"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			calls, said := 0, ""
+			n := &Remote{job: &RemoteJob{}, shell: func(_ context.Context, _ string, _ io.Reader, out io.Writer) error {
+				if calls++; calls <= test.lost {
+					return io.ErrClosedPipe
+				}
+				_, err := io.WriteString(out, test.answer)
+				return err
+			}}
+			if _, err := n.startLead(t.Context(), func(string) {}); err != nil {
+				said = err.Error()
+			}
+			if calls != test.calls || said != test.err {
+				t.Errorf("%s: %d calls and the error %q, want %d and %q", name, calls, said, test.calls, test.err)
+			}
+		})
+	}
+}
+
+// TestLeftBehind has a node that answers the caller, but waits for a node that has ended.
+func TestLeftBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ended := &Remote{shell: func(_ context.Context, _ string, _ io.Reader, out io.Writer) error {
+			_, err := io.WriteString(out, `{"Result":{}}`+"\n")
+			return err
+		}}
+		waiting := &Remote{shell: func(ctx context.Context, _ string, _ io.Reader, out io.Writer) error {
+			for ; ctx.Err() == nil; _ = deadline.Sleep(ctx, heartbeat) {
+				_, _ = io.WriteString(out, "{}\n")
+			}
+			return ctx.Err()
+		}}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if _, err := FollowNodes(ctx, []*Remote{ended, waiting}, time.Minute, func(string) {}); !errors.Is(err, ErrUnknown) || !errors.Is(err, errLeftBehind) {
+			t.Errorf("it ends with %v", err)
+		}
+	})
+}
+
+func TestOpenInParallel(t *testing.T) {
+	for parallel, want := range map[bool]time.Duration{true: time.Second, false: 3 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			target, began := Target{Parallel: parallel, Shell: func(context.Context, string, io.Reader, io.Writer) error {
+				time.Sleep(time.Second)
+				return io.ErrClosedPipe
+			}}, time.Now()
+			if _, failed := OpenNodes(t.Context(), []Target{target, target, target}, "", nil); len(failed) != 3 || time.Since(began) != want {
+				t.Errorf("parallel %t: %v after %s", parallel, failed, time.Since(began))
+			}
+		})
+	}
+}

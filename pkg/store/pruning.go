@@ -1,0 +1,101 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+// This part of the package deletes old backups from all timelines of an archive, for the prune command and after each full
+// backup of a continuous one.
+//
+// What the rules keep, and what is read before anything is deleted, is decided by [Pruner]. This package decides
+// which errors stop pruning, and what is reported.
+
+// PruningPlan is what the rules delete.
+type PruningPlan struct {
+	// Timelines has an entry for each timeline with something to delete, to leave alone or to warn of.
+	Timelines []*Pruning
+	// Damage is why some timelines can't be read. The others are pruned all the same.
+	Damage error
+}
+
+// newPlan returns the plan for a result of [Pruner.Plan]. Any error other than damaged timelines stops pruning.
+func newPlan(timelines []*Pruning, err error) (PruningPlan, error) {
+	if err != nil && !OnlyDamaged(err) {
+		return PruningPlan{}, err
+	}
+	return PruningPlan{Timelines: timelines, Damage: err}, nil
+}
+
+// Deletes reports whether the plan deletes anything.
+func (p PruningPlan) Deletes() bool {
+	return slices.ContainsFunc(p.Timelines, func(t *Pruning) bool { return !t.Empty() })
+}
+
+// RepeatedPruner prunes one archive. It remembers what it has checked and reported, so use the same one for each run. The zero
+// value is ready to use.
+type RepeatedPruner struct {
+	store    Pruner
+	reported map[finding]bool
+}
+
+// finding is a warning, or the name of an object that is left alone.
+type finding struct {
+	timeline TimelineID
+	text     string
+}
+
+// Plan returns what the rules delete, and deletes nothing. It returns a [SignedError] if the archive is signed and
+// was opened without trusted writers, because anyone's backup would count.
+func (p *RepeatedPruner) Plan(ctx context.Context, a *Archive, rules Keep, now time.Time) (PruningPlan, error) {
+	return newPlan(p.store.Plan(ctx, a, rules, now))
+}
+
+// Apply deletes what a plan says, and calls done after each timeline. It first reads the full backup that replaces the
+// deleted data, and skips the timeline if that is damaged. Its error doesn't include [PruningPlan.Damage].
+func (p *RepeatedPruner) Apply(ctx context.Context, a *Archive, plan PruningPlan, done func(*Pruning)) error {
+	return p.store.Apply(ctx, a, plan.Timelines, done)
+}
+
+// Prune plans and deletes in one step, for a caller that does so again and again. It calls report for each timeline in
+// which it has deleted something, or found something new to warn of or to leave alone.
+func (p *RepeatedPruner) Prune(ctx context.Context, a *Archive, rules Keep, now time.Time, report func(*Pruning)) (err error) {
+	for range 3 { // a job on another node may delete what the plan relies on
+		if err = p.pruneOnce(ctx, a, rules, now, report); !errors.Is(err, ErrNotFound) {
+			break
+		}
+	}
+	return err
+}
+
+func (p *RepeatedPruner) pruneOnce(ctx context.Context, a *Archive, rules Keep, now time.Time, report func(*Pruning)) error {
+	plan, err := p.Plan(ctx, a, rules, now)
+	if err != nil {
+		return err
+	}
+	return errors.Join(plan.Damage, p.Apply(ctx, a, plan, func(t *Pruning) {
+		if p.keepNews(t) {
+			report(t)
+		}
+	}))
+}
+
+// keepNews removes from t what was reported before, and returns whether anything is left to report.
+func (p *RepeatedPruner) keepNews(t *Pruning) bool {
+	if p.reported == nil {
+		p.reported = map[finding]bool{}
+	}
+	known := func(text string) bool {
+		f := finding{t.Timeline, text}
+		before := p.reported[f]
+		p.reported[f] = true
+		return before
+	}
+	t.Ignored = slices.DeleteFunc(t.Ignored, func(i Ignored) bool { return known(i.Name) })
+	t.Warnings = slices.DeleteFunc(t.Warnings, func(w warning.Warning) bool { return known(w.String()) })
+	return !t.Empty() || len(t.Ignored)+len(t.Warnings) > 0
+}

@@ -1,0 +1,175 @@
+package top
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+)
+
+// Member is a running member of etcd.
+type Member struct {
+	Reader   Reader
+	Status   etcd.Status   // a recent one: its revision is reported on
+	Quota    int64         // 0 if it is not known
+	Timeout  time.Duration // of one request
+	Progress func(bytes int64)
+	// RaiseQuota is the first remedy if live data has filled the member.
+	RaiseQuota command.Text
+}
+
+// IsFull reports whether etcd refuses writes for lack of space.
+func IsFull(s etcd.Status) bool {
+	return slices.ContainsFunc(s.Alarms(), func(a etcd.Alarm) bool { return a.Type == "NOSPACE" })
+}
+
+// Live reports on a running member. It reads the newest changes, and then all keys as they were before those. It writes
+// nothing, and needs no quorum with [GRPC].
+func Live(ctx context.Context, m Member, o Options) (*Report, error) {
+	bounded, cancel := context.WithTimeout(ctx, m.Timeout)
+	floor, err := m.Reader.floor(bounded)
+	cancel()
+	if err != nil {
+		return nil, err
+	}
+	l := &live{Member: m, counter: newCounter(o, 0), window: Window{From: m.Status.Revision, To: m.Status.Revision}}
+	if err := l.readChanges(ctx, floor); err != nil {
+		return nil, err
+	}
+	if err := l.readKeys(ctx); err != nil {
+		return nil, err
+	}
+	return m.report(l.counter, l.window, m.Status.DBSize, cmp.Or(m.Status.DBSizeInUse, m.Status.DBSize)), nil
+}
+
+// report returns a counter's report, with what only the member knows.
+func (m Member) report(c *counter, window Window, size, inUse int64) *Report {
+	database := c.database(size, inUse)
+	database.Quota, database.Full = max(m.Quota, 0), IsFull(m.Status)
+	c.raiseQuota = m.RaiseQuota
+	return c.report(window, database)
+}
+
+type live struct {
+	Member
+	counter *counter
+	window  Window
+}
+
+// For every 1000 revisions that a watch is behind, a member decodes all its history from there on. It applies no write
+// meanwhile (syncWatchers in server/storage/mvcc/watchable_store.go). So only this much history is read.
+const (
+	historyBytes     = 32 << 20
+	historyRevisions = 20_000
+	stepRevisions    = 1000
+	shortestStep     = 16
+)
+
+// readChanges widens the window backwards, step by step, because nothing shows the size of a revision in advance.
+func (l *live) readChanges(ctx context.Context, floor int64) error {
+	w := &l.window
+	mostOnAverage := l.Status.DBSizeInUse / max(w.To-floor, 1)
+	for read, lastAverage := int64(0), int64(1); w.From > floor; {
+		if read >= historyBytes || w.To-w.From >= historyRevisions {
+			w.Unread = w.From - floor
+			return nil
+		}
+		step := min(max(historyBytes/max(mostOnAverage, lastAverage), shortestStep), stepRevisions, w.From-floor)
+		bytes, err := l.readStep(ctx, step)
+		if bytes == 0 && errors.Is(err, past.ErrForgotten) { // it was compacted just now
+			return nil
+		}
+		if bytes == 0 && errors.Is(err, ErrSlow) { // the keys are still worth a report
+			w.Unread = w.From - floor
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("read the history: %w", err)
+		}
+		read, lastAverage = read+bytes, max(bytes/step, 1)
+	}
+	return nil
+}
+
+// readStep adds revisions to the start of the window, and returns their size.
+func (l *live) readStep(ctx context.Context, revisions int64) (bytes int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, l.Timeout)
+	defer cancel()
+	seen, last := int64(0), int64(0)
+	err = l.Reader.changes(ctx, l.window.From-revisions+1, l.window.From, func(r snapshot.Record) {
+		if bytes += int64(len(r.Key) + len(r.Value)); r.Revision != last {
+			seen, last = seen+1, r.Revision
+		}
+		l.counter.change(r)
+	})
+	if err == nil {
+		l.window.From -= revisions
+		l.window.Unseen += revisions - seen
+	}
+	return bytes, orSlow(ctx, err)
+}
+
+// ErrSlow means that a member has not answered a request within the Timeout.
+var ErrSlow = errors.New("it is too slow to send its data")
+
+// orSlow replaces the error of a request whose time is over. gRPC may notice that before the context does.
+func orSlow(ctx context.Context, err error) error {
+	if deadline, _ := ctx.Deadline(); err != nil && !time.Now().Before(deadline) {
+		return ErrSlow
+	}
+	return err
+}
+
+// readKeys counts the keys as they were at the start of the window.
+func (l *live) readKeys(ctx context.Context) error {
+	revision, pace := l.window.From, pacer{}
+	for pages := newPager(); !pages.done; {
+		bounded, cancel := context.WithTimeout(ctx, l.Timeout)
+		began := time.Now()
+		p, err := l.Reader.page(bounded, pages.next(), revision)
+		cancel()
+		switch {
+		case errors.Is(err, past.ErrForgotten) && revision < l.window.To:
+			revision = l.window.To // only keys that have changed differ there, and their old versions are gone
+			continue
+		case errors.Is(err, errPageTooLarge):
+			pages.limit = max(pages.limit/8, 1)
+			continue
+		case err != nil:
+			return fmt.Errorf("read the keys: %w", orSlow(bounded, err))
+		}
+		took := time.Since(began)
+		for _, r := range p.records {
+			if revision == l.window.From || !l.counter.hasChanged(r.Key) {
+				l.counter.older(r)
+			}
+		}
+		pages.advance(p)
+		l.Progress(l.counter.total.Stored())
+		if err := pace.rest(ctx, took); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pacer leaves a member idle for most of the time. The fastest answer shows how much of a request is not its work.
+type pacer struct{ fastest time.Duration }
+
+const (
+	restPerWork = 2
+	longestRest = time.Second
+)
+
+func (p *pacer) rest(ctx context.Context, took time.Duration) error {
+	p.fastest = min(cmp.Or(p.fastest, took), took)
+	return deadline.Sleep(ctx, min(restPerWork*(took-p.fastest), longestRest))
+}

@@ -1,0 +1,160 @@
+package undelete
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+const (
+	recordPrefix = "sh.helm.release.v1."
+	hookMark     = "helm.sh/hook" // an annotation
+)
+
+// release is a Helm release. Helm keeps each of its versions in a Secret or a ConfigMap: a record.
+type release struct{ namespace, name string }
+
+// recordOf returns the release and the version of a record. The version is 0 for other objects.
+func recordOf(o registry.Object) (release, int) {
+	rest, named := strings.CutPrefix(o.Name, recordPrefix)
+	dot := strings.LastIndex(rest, ".v")
+	if !named || dot < 0 || o.Group != "" || o.Resource != "secrets" && o.Resource != "configmaps" {
+		return release{}, 0
+	}
+	version, _ := strconv.Atoi(rest[dot+2:])
+	return release{o.Namespace, rest[:dot]}, version
+}
+
+// release returns the release that has installed the object.
+func (d *deletion) release() release {
+	if d.meta == nil {
+		return release{}
+	}
+	return release{d.meta.Annotations["meta.helm.sh/release-namespace"], d.meta.Annotations["meta.helm.sh/release-name"]}
+}
+
+// findReleases tells the records that Helm has pruned from those of an uninstall. That begins when Helm marks the newest
+// record as "uninstalling" (Uninstall.Run in its pkg/action), and with that mark the release could not be upgraded.
+func (l *Log) findReleases(ctx context.Context) error {
+	records, installed := map[release][]*deletion{}, map[release][]*deletion{}
+	for _, d := range l.deletions {
+		if r, version := recordOf(d.Object); version > 0 {
+			records[r] = append(records[r], d)
+		} else if r := d.release(); r.name != "" {
+			installed[r] = append(installed[r], d)
+		}
+	}
+	for r, all := range records {
+		for _, together := range l.inGroups(all) {
+			remains, err := l.newestRecord(ctx, together[len(together)-1])
+			if err != nil {
+				return err
+			}
+			together = slices.DeleteFunc(together, func(d *deletion) bool {
+				d.routine = d.routine || d.version() < remains
+				return d.routine
+			})
+			if len(together) > 0 {
+				if err := l.findUninstall(ctx, together, installed[r]); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// findUninstall lets records come back as they were before the mark, and the release's objects too: a hook may have changed
+// them. The records count as deleted with the first of these, however long Helm has waited for them.
+func (l *Log) findUninstall(ctx context.Context, records, installed []*deletion) (err error) {
+	newest := slices.MaxFunc(records, func(a, b *deletion) int { return a.version() - b.version() })
+	var objects []*deletion
+	for _, group := range l.inGroups(slices.DeleteFunc(slices.Clone(installed), func(d *deletion) bool { return d.began > newest.began })) {
+		objects = group
+	}
+	mark := int64(0)
+	if newest.meta != nil {
+		mark, err = l.readMark(ctx, newest)
+	} else if len(objects) > 0 {
+		mark = l.guessMark(newest, objects[0].began)
+	}
+	if mark == 0 {
+		return err
+	}
+	objects = slices.DeleteFunc(objects, func(d *deletion) bool { return d.began < mark })
+	for _, d := range slices.Concat(records, objects) {
+		d.whole = mark - 1
+	}
+	for _, d := range records {
+		if d.began = mark; len(objects) > 0 {
+			d.began = objects[0].began
+		}
+	}
+	return nil
+}
+
+func (d *deletion) version() int {
+	_, version := recordOf(d.Object)
+	return version
+}
+
+// newestRecord returns the highest version of a record's release that exists after its deletion.
+func (l *Log) newestRecord(ctx context.Context, d *deletion) (newest int, err error) {
+	if d.began > l.To { // the source doesn't show that
+		return 0, nil
+	}
+	of, _ := recordOf(d.Object)
+	prefix := d.key[:strings.LastIndex(d.key, ".v")+2]
+	for kv, err := range l.source.Range(ctx, past.Span{From: prefix, End: prefix + ":", KeysOnly: true}, d.began) { // the character after the digits
+		if err != nil {
+			return 0, err
+		}
+		o, _ := l.parse(kv.Key)
+		if r, version := recordOf(o); r == of && kv.Key != d.key {
+			newest = max(newest, version)
+		}
+	}
+	return newest, nil
+}
+
+func uninstalling(meta *metav1.PartialObjectMetadata) bool {
+	return meta != nil && meta.Labels["status"] == "uninstalling"
+}
+
+// readMark returns the first of a record's last writes that have the mark, or 0. Helm writes it again before each hook.
+func (l *Log) readMark(ctx context.Context, record *deletion) (mark int64, err error) {
+	for _, revision := range slices.Backward(record.writes) {
+		kv, err := past.Get(ctx, l.source, record.key, revision)
+		if err != nil || kv == nil {
+			return 0, err
+		}
+		if meta, _ := registry.Metadata(kv.Value); !uninstalling(meta) {
+			break
+		}
+		mark = revision
+	}
+	return mark, nil
+}
+
+// guessMark is readMark for an encrypted record. The mark is written just before the release's first object is deleted,
+// and before each pre-delete hook. The first two writes are those of the installation.
+func (l *Log) guessMark(record *deletion, deleted int64) int64 {
+	writes := record.writes
+	if record.born {
+		writes = writes[min(len(writes), 2):]
+	}
+	at, _ := slices.BinarySearch(writes, deleted)
+	if at--; at < 0 || l.apart(writes[at], deleted) {
+		return 0
+	}
+	for at > 0 && slices.ContainsFunc(l.hooks, func(hook int64) bool { return hook > writes[at-1] && hook < writes[at] && !l.apart(writes[at-1], hook) }) {
+		at--
+	}
+	return writes[at]
+}

@@ -1,0 +1,169 @@
+package undelete
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+// Omission is a missing object that a plan lacks, although the user probably wants it. It comes back if it is named.
+type Omission struct {
+	Left
+	// Revision is the one at which its deletion began, or that of the object which it followed.
+	Revision int64
+
+	values []past.KeyValue // its own, and those of all that followed from it; nil unless it was deleted just before the target
+}
+
+func (d *deletion) omit(reason string) Omission {
+	return Omission{Left{Object: Object{Object: d.Object, Kind: d.object().Kind}, Reason: reason}, d.root().began, nil}
+}
+
+// AddDeletions adds omissions to what stays deleted, and returns those that the plan did not deal with already.
+func AddDeletions(plan *Plan, omissions []Omission) (added []Omission) {
+	known := map[registry.Object]bool{}
+	for _, o := range plan.Objects {
+		known[o.Object] = true
+	}
+	for _, left := range slices.Concat(plan.NewUID, plan.Rebuilt, plan.StillDeleted(Outcome{})) {
+		known[left.Object.Object] = true
+	}
+	isAdded := map[registry.Object]bool{}
+	for _, o := range omissions {
+		if name := o.Object.Object; !known[name] {
+			known[name], isAdded[name], added = true, true, append(added, o)
+		}
+	}
+	plan.Left = slices.DeleteFunc(plan.Left, func(left Left) bool { return isAdded[left.Object.Object] }) // its deletion had begun
+	for _, o := range added {
+		plan.Left = append(plan.Left, o.Left)
+	}
+	return added
+}
+
+// EarlierDeletions returns those of the omissions that were deleted just before the target, for [Plan.With].
+func EarlierDeletions(prefix string, omissions []Omission) (objects []Object, kept Kept) {
+	var chosen []registry.Object
+	for _, o := range omissions {
+		if o.values != nil {
+			objects, chosen, kept.Values = append(objects, o.Object), append(chosen, o.Object.Object), append(kept.Values, o.values...)
+		}
+	}
+	kept.Target = Several(prefix, chosen)
+	return objects, kept
+}
+
+// farthest is how many revisions before a deletion are searched for the start of its accident.
+const farthest = 16 * partRevisions
+
+// Before returns the missing objects that belong to a plan's target, and were deleted just before it: those of "helm
+// uninstall", if "kubectl delete namespace" follows. then is the plan's source, and now the running etcd.
+func Before(ctx context.Context, then, now past.Source, plan *Plan) ([]Omission, error) {
+	floor, head, err := then.Bounds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	_, seen, err := now.Bounds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	to := min(cmp.Or(plan.Revision, head), head)
+	for reach := int64(partRevisions); to > floor; reach *= 4 {
+		l := &Log{source: then, prefix: plan.Target.Prefix(), From: max(floor, to-reach), To: to, seen: seen}
+		if plan.Revision == 0 { // each object has its own deletion
+			l.From = floor
+		}
+		if err := l.readHistory(ctx); err != nil {
+			return nil, err
+		}
+		if err := l.understand(ctx, now, true); err != nil {
+			return nil, err
+		}
+		found, first := l.before(plan, plan.Revision), to
+		if len(found) > 0 {
+			first = found[0].Revision
+		}
+		if l.From == floor || reach >= farthest || l.apart(l.From, first) {
+			return found, nil
+		}
+	}
+	return nil, nil
+}
+
+// before is [Before] for a log. If that ends before the target's deletion, next is its last revision, and otherwise 0.
+func (l *Log) before(plan *Plan, next int64) (found []Omission) {
+	owners := map[types.UID]bool{}
+	for _, o := range plan.Objects {
+		owners[o.UID] = plan.Target.Is(o.Object)
+	}
+	values := map[*deletion][]past.KeyValue{}
+	for _, d := range l.deletions {
+		values[d.root()] = append(values[d.root()], d.value)
+	}
+	for _, d := range slices.Backward(l.deletions) {
+		if plan.Target.Is(d.Object) {
+			next = d.began
+			continue
+		}
+		if next == 0 || d.parent != nil || d.value.Key == "" || d.isRebuilt() || l.apart(d.began, next) {
+			continue
+		}
+		if reason := d.belongsTo(plan.Target, owners); reason != "" {
+			if next = d.began; d.now == missing || d.now == going {
+				omission := d.omit(reason)
+				omission.values = values[d]
+				found = append(found, omission)
+			}
+		}
+	}
+	slices.Reverse(found)
+	return found
+}
+
+// belongsTo returns the reason to name an object that was deleted before a target, or "" if it has nothing to do with that.
+func (d *deletion) belongsTo(target Target, owners map[types.UID]bool) string {
+	places := d.places()
+	switch {
+	case d.meta != nil && !d.isReplaceable() && slices.ContainsFunc(d.meta.OwnerReferences, func(o metav1.OwnerReference) bool { return owners[o.UID] }):
+		return "it was deleted just before its owner"
+	case d.routine:
+		return ""
+	case target.Is(places[0]):
+		return "it was deleted just before its namespace"
+	case target.Is(places[1]):
+		return "it was deleted just before its CRD"
+	case target.Is(registry.Object{Resource: accidentNamespaces, Name: d.release().namespace}):
+		return "it was deleted just before the namespace of its Helm release"
+	}
+	return ""
+}
+
+// Omissions returns the missing objects that belong to the choice, and that a plan for it may lack.
+func (c *Choice) Omissions(plan *Plan) []Omission {
+	if !c.named {
+		return c.omitted
+	}
+	return slices.Concat(c.omitted, c.log.before(plan, 0))
+}
+
+func (c *Choice) omit(why string, about []*deletion) {
+	for _, d := range about {
+		switch {
+		case !d.beganEarlier():
+			c.omitted = append(c.omitted, d.omit(why))
+		case d.now == going: // a period doesn't bring these back
+			c.Leave(d.Object, ReasonStuck)
+		default:
+			c.Leave(d.Object, ReasonTooLate)
+		}
+	}
+}
+
+// RevisionOf returns the revision to which a chosen object would go back, or 0.
+func (c *Choice) RevisionOf(o registry.Object) int64 { return c.revisions[o] }

@@ -1,0 +1,140 @@
+package undelete
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func configMap(name string) string {
+	return "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: " + name + "\n"
+}
+
+// manifestRead returns the names as a user would write them.
+func manifestRead(t *testing.T, r *ManifestReader, sources ...string) (string, error) {
+	t.Helper()
+	names, err := r.Read(t.Context(), sources)
+	var shown []string
+	for _, n := range names {
+		shown = append(shown, strings.Replace(n.String(), " in namespace ", "@", 1))
+	}
+	return strings.Join(shown, " "), err
+}
+
+func TestForms(t *testing.T) {
+	const a = `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"text": "\ud83d\ude00 \/"}}`
+	for manifest, want := range map[string]string{
+		a:            "configmap/a",
+		a + "\n" + a: "configmap/a configmap/a",
+		"---\n" + a + "\n--- # b\n" + configMap("b"): "configmap/a configmap/b",
+		"# off\n---\n---\n" + configMap("a"):         "configmap/a",
+		`{"items": [{"metadata": {"name": "a", "namespace": "shop"}}], "apiVersion": "apps/v1", "kind": "DeploymentList"}`: "deployment.apps/a@shop",
+		`{kind: List, items: [{kind: List, items: [{kind: Secret, metadata: {name: a}}]}]}`:                                "secret/a",
+		`{apiVersion: x.io/v1, kind: AllowList, metadata: {name: a, annotations: {n: 1}}, items: 3}`:                       "allowlist.x.io/a",
+		"kind: Job\nmetadata: {generateName: a-}\n---\n" + configMap("b"):                                                  "configmap/b",
+	} {
+		if got, err := manifestRead(t, &ManifestReader{In: strings.NewReader(manifest)}, "-"); got != want || err != nil {
+			t.Errorf("%s\ngives %q, %v", manifest, got, err)
+		}
+	}
+}
+
+func TestErrors(t *testing.T) {
+	repeats := configMap("a") + "a: &a " + strings.Repeat("x", 1<<20) + "\nb: [*a, *a, *a, *a, *a]"
+	for manifest, want := range map[string]string{
+		"# off\n": "-: it names no object",
+		repeats:   "aliases expand to more than 4 MiB",
+		configMap("a") + "---\nkind: Secret\ndata: hunter2: x\n":             "document 2 is not a Kubernetes object in YAML or JSON: see line 7",
+		configMap("a") + "---\nmetadata: {name: hunter2}\n":                  "document 2 has no kind, or no valid name: see line 5",
+		"kind: Secret\nmetadata: [hunter2]\n":                                "document 1 is not a Kubernetes object",
+		configMap("a") + "data: {a: " + strings.Repeat("x", maxYAML) + "}":   "more than 4 MiB of YAML",
+		strings.Repeat(`{"items": [`, 20) + strings.Repeat("]}", 20):         "more than 10 Lists",
+		strings.Repeat(`{"kind":"A","metadata":{"name":"a"}}`, maxObjects+1): "more than 200000 objects",
+	} {
+		if _, err := manifestRead(t, &ManifestReader{In: strings.NewReader(manifest)}, "-"); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%.80s\ngives %v, want %s", manifest, err, want)
+		}
+	}
+}
+
+// As a whole, this List would be past the limit for YAML.
+func TestLongList(t *testing.T) {
+	for _, indent := range []string{"", "  "} {
+		list := "apiVersion: v1\nitems:\n"
+		for i := range 5 {
+			list += strings.ReplaceAll(fmt.Sprintf("_- metadata:\n_    name: c%d\n_  data:\n_    text: |\n_      - %s\n", i, strings.Repeat("x", maxYAML/4)), "_", indent)
+		}
+		got, err := manifestRead(t, &ManifestReader{In: strings.NewReader(list + "kind: ConfigMapList\nmetadata:\n  resourceVersion: \"\"\n")}, "-")
+		if got != "configmap/c0 configmap/c1 configmap/c2 configmap/c3 configmap/c4" || err != nil {
+			t.Errorf("indented by %q: %s, %v", indent, got, err)
+		}
+		if _, err := manifestRead(t, &ManifestReader{In: strings.NewReader(list + indent + "- a: b: c\nkind: ConfigMapList\n")}, "-"); err == nil || !strings.Contains(err.Error(), "see line 28") {
+			t.Errorf("indented by %q, with an error: %v", indent, err)
+		}
+	}
+}
+
+func TestFolders(t *testing.T) {
+	dir := t.TempDir()
+	in := func(name string) string { return filepath.Join(dir, name) }
+	for name, text := range map[string]string{
+		"a.yaml": configMap("a"), "off.yml": "# off\n", "README.md": "no manifest", "values.yaml": "- 1\n", "kustomization.yaml": "namespace: shop\n",
+		"more/b.yaml": configMap("b"), "more/deep/c.json": configMap("c"), ".git/config": "",
+	} {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(in(name)), 0o700), os.WriteFile(in(name), []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	flat := &ManifestReader{}
+	if got, err := manifestRead(t, flat, dir); got != "configmap/a" || err != nil || !slices.Equal(flat.Subfolders, []string{in("more")}) ||
+		!slices.Equal(flat.Kustomizations, []string{dir}) || len(flat.Skipped) != 1 || !strings.HasPrefix(flat.Skipped[0].Error(), in("values.yaml")) {
+		t.Errorf("%s, %v, %+v", got, err, flat)
+	}
+	for source, want := range map[string]string{
+		dir: "configmap/a configmap/b configmap/c", in("*/b.y?ml"): "configmap/b", in("a.yaml") + "," + in("more/deep"): "configmap/a configmap/c",
+	} {
+		if got, err := manifestRead(t, &ManifestReader{Recursive: true}, source); got != want || err != nil {
+			t.Errorf("%s: %s, %v", source, got, err)
+		}
+	}
+	for _, source := range []string{in("values.yaml"), in("none.yaml"), in("[")} {
+		if _, err := manifestRead(t, &ManifestReader{}, in("a.yaml"), source); err == nil || !strings.HasPrefix(err.Error(), source+": ") {
+			t.Errorf("%s: %v", source, err)
+		}
+	}
+}
+
+func TestURL(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/app.yaml" {
+			http.NotFound(w, r)
+			return
+		}
+		_, _ = io.WriteString(w, configMap("a"))
+	}))
+	defer server.Close()
+	if got, err := manifestRead(t, &ManifestReader{Namespace: "shop"}, server.URL+"/app.yaml"); got != "configmap/a@shop" || err != nil {
+		t.Errorf("%s, %v", got, err)
+	}
+	if _, err := manifestRead(t, &ManifestReader{}, server.URL+"/other?token=hunter2"); err == nil || err.Error() != server.URL+"/other: the server answers with the status 404" {
+		t.Error(err)
+	}
+}
+
+func TestFolderWithADocumentThatIsNoObject(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "app.yaml"), []byte("metadata: {name: a}\n---\n"+configMap("b")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r := &ManifestReader{}
+	if got, err := manifestRead(t, r, dir); got != "configmap/b" || err != nil || len(r.Skipped) != 1 {
+		t.Errorf("%s, %v, skipped: %v", got, err, r.Skipped)
+	}
+}

@@ -1,0 +1,96 @@
+package undelete
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+// OtherEtcdError means that an API server doesn't keep its objects in an etcd. It is an [ErrOtherCluster].
+type OtherEtcdError struct{ Why string }
+
+func (e *OtherEtcdError) Error() string {
+	return "this etcd is not that of your kubeconfig's cluster: " + e.Why
+}
+
+func (e *OtherEtcdError) Unwrap() error { return ErrOtherCluster }
+
+// ErrMayBeCopy means that nothing speaks against an etcd's UIDs, but its revision could not be compared.
+var ErrMayBeCopy = errors.New("it may be a restored copy")
+
+var writeNamespaces = schema.GroupVersionResource{Version: "v1", Resource: "namespaces"}
+
+func systemKey(prefix string) string { return prefix + "namespaces/" + metav1.NamespaceSystem }
+
+// Owns returns an [OtherEtcdError] if the running etcd is not the API server's, and another error if that can't be told.
+// named means that the API server's own flags name this etcd, so it is no copy.
+func Owns(ctx context.Context, api API, live past.Source, target Target, named bool) error {
+	stored, err := past.Get(ctx, live, systemKey(target.Prefix()), 0)
+	if err != nil || stored == nil && named {
+		return err
+	}
+	served, err := api.Client.Resource(writeNamespaces).Get(ctx, metav1.NamespaceSystem, metav1.GetOptions{})
+	if err != nil {
+		return fmt.Errorf("read namespace %s, which tells clusters apart: %w", metav1.NamespaceSystem, err)
+	}
+	if stored == nil { // such as the etcd for Events
+		return &OtherEtcdError{"it has no namespace " + metav1.NamespaceSystem}
+	}
+	system, err := registry.Metadata(stored.Value)
+	if err == nil && system.UID != served.GetUID() {
+		return &OtherEtcdError{"its namespace " + metav1.NamespaceSystem + " has another UID"}
+	}
+	if err != nil {
+		err = fmt.Errorf("read namespace %s, which tells clusters apart: %w", metav1.NamespaceSystem, err)
+	}
+	if named {
+		return err
+	}
+	if other := checkRevision(ctx, api, live); other != nil {
+		return other
+	}
+	return err
+}
+
+// checkRevision tells an etcd from a restored copy, which has the same UIDs. The resourceVersion of a list is etcd's
+// revision at some moment during the request (GetList in k8s.io/apiserver's pkg/storage/etcd3).
+func checkRevision(ctx context.Context, api API, live past.Source) error {
+	_, before, beforeErr := live.Bounds(ctx)
+	list, listErr := api.Client.Resource(writeNamespaces).List(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + metav1.NamespaceSystem})
+	_, after, afterErr := live.Bounds(ctx)
+	if err := cmp.Or(beforeErr, listErr, afterErr); err != nil {
+		return fmt.Errorf("%w: compare the revisions in a list of namespaces: %w", ErrMayBeCopy, err)
+	}
+	served, err := strconv.ParseInt(list.GetResourceVersion(), 10, 64)
+	if err != nil {
+		return fmt.Errorf("%w: the API server's list of namespaces has no revision", ErrMayBeCopy)
+	}
+	if before <= served && served <= after {
+		return nil
+	}
+	return &OtherEtcdError{fmt.Sprintf("it is at revision %d and the API server at %d, so it may be a restored copy", after, served)}
+}
+
+// SameCluster returns [ErrOtherCluster] if a source is known to be of another cluster than the running etcd.
+func SameCluster(ctx context.Context, then, live past.Source, prefix string) error {
+	var systems [2]*metav1.PartialObjectMetadata
+	for i, s := range []past.Source{then, live} {
+		kv, err := past.Get(ctx, s, systemKey(prefix), 0)
+		if err != nil || kv == nil {
+			return err
+		}
+		systems[i], _ = registry.Metadata(kv.Value) // the plan reports one that is encrypted
+	}
+	if systems[0] != nil && systems[1] != nil && systems[0].UID != systems[1].UID {
+		return ErrOtherCluster
+	}
+	return nil
+}

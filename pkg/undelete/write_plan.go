@@ -1,0 +1,143 @@
+package undelete
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+// This part of the package runs an undelete from its first plan to its last check. Package undelete has the single steps.
+//
+// A [Planner] makes the plan, and waits for what is still being deleted. [Run.Write] writes the objects in
+// the right order, ahead of Kubernetes' garbage collector. [Run.Check] then watches them, and writes again what the
+// collector has deleted. The package prints nothing: it reports an [Event].
+
+// Planner plans how one target comes back.
+type Planner struct {
+	Target Target
+	Etcd   Etcd // the running one
+	// Then shows the target before its deletion: at Revision or, if that is 0, just before it.
+	Then     past.Source
+	Revision int64
+	// End is a later revision of Then, or 0. What the target has lost since that one comes back too, as it was there.
+	End int64
+	// Choice has the objects of a target of several types, in place of Then and Revision. It is nil for other targets.
+	Choice *Choice
+	// Going and Waited are set by [Planner.First] if objects were still being deleted. Going is the first of them, and is
+	// set before the user is asked.
+	Going  registry.Object
+	Waited *Waited
+}
+
+// Waiting is what it takes to wait for objects that are still being deleted.
+type Waiting struct {
+	Wait
+	DryRun bool // it plans as if the deletion had ended
+	// Proven returns the part of a plan that is sure to come back. Only that may be removed to end a deletion. It may be nil.
+	Proven func(context.Context, *Plan) (*Plan, error)
+}
+
+// First makes the first plan. It waits for the objects that are still being deleted: for a namespace or a definition until
+// it is gone, for others only a while. What has not gone by then is named in the plan. It doesn't wait for a deletion that
+// the plan cancels. If waiting is nil, the error for a single object that is being deleted is [ErrTerminating].
+func (p *Planner) First(ctx context.Context, waiting *Waiting) (*Plan, error) {
+	if emptied, err := p.isBeingEmptied(ctx); err != nil {
+		return nil, err
+	} else if emptied && waiting != nil {
+		return p.afterEmptying(ctx, waiting)
+	}
+	kept, err := p.find(ctx)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := kept.Plan(ctx, p.Etcd)
+	if err != nil {
+		return nil, err
+	}
+	going, revision := plan.Going()
+	waits := waiting != nil && len(going) > 0 && !plan.OtherCluster
+	if awaited := waits && slices.Contains(going, p.Target.Object); p.Target.Name != "" && !awaited && !cancels(plan, p.Target.Object) {
+		if err := CheckTerminating(ctx, p.Etcd, p.Target); err != nil { // it can't come back
+			return nil, err
+		}
+	}
+	if !waits {
+		return plan, nil
+	}
+	p.Going = going[0]
+	return p.await(ctx, p.Etcd, Several(p.Target.Prefix(), going), revision, waiting, func(w *Waited) (*Plan, error) {
+		return plan.After(ctx, nil, p.Etcd, w)
+	})
+}
+
+func (p *Planner) find(ctx context.Context) (Kept, error) {
+	if p.Choice != nil {
+		return p.Choice.Kept(ctx, p.Etcd)
+	}
+	kept, err := Find(ctx, p.Then, p.Etcd, p.Target, p.Revision)
+	if err != nil || p.End == 0 {
+		return kept, err
+	}
+	later, err := Find(ctx, p.Then, p.Etcd, p.Target, p.End)
+	kept.Values, kept.Last = slices.Concat(later.Values, kept.Values), p.End
+	return kept, err
+}
+
+// isBeingEmptied reports whether the target is one namespace or definition that can come back, and is being deleted.
+func (p *Planner) isBeingEmptied(ctx context.Context) (bool, error) {
+	if p.Target.Name == "" || !(Object{Object: p.Target.Object}).HoldsOthers() {
+		return false, nil
+	}
+	if err := CheckTerminating(ctx, p.Etcd, p.Target); !errors.Is(err, ErrTerminating) {
+		return false, err
+	}
+	then, err := past.Get(ctx, p.Then, p.Target.Key(), p.Revision)
+	return then != nil, err
+}
+
+// afterEmptying is First for a target that is being emptied. Its volumes must be protected soon, so the wait comes
+// first.
+func (p *Planner) afterEmptying(ctx context.Context, waiting *Waiting) (*Plan, error) {
+	_, head, err := p.Etcd.Bounds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p.Going = p.Target.Object
+	return p.await(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, p.Revision, waiting, func(w *Waited) (*Plan, error) {
+		kept, err := Find(ctx, p.Then, p.Etcd, p.Target, w.Revision) // memory lacks what was in a namespace that the target owned
+		if err != nil {                                              // etcd may have forgotten it during the wait
+			kept = Kept{Target: p.Target, Then: p.Then, Revision: w.Revision, At: w.Revision, Last: w.Revision, Seen: head}
+		}
+		kept.Waited = w
+		return kept.Plan(ctx, p.Etcd)
+	})
+}
+
+// await keeps what a deletion removes as it was at a revision, waits for its end, and returns the plan of after.
+func (p *Planner) await(ctx context.Context, s past.Source, going Target, revision int64, waiting *Waiting, after Preview) (_ *Plan, err error) {
+	wait := waiting.Wait
+	wait.Revision = revision
+	wait.Preview = func(w *Waited) (*Plan, error) {
+		plan, err := after(w)
+		if err != nil || waiting.Proven == nil {
+			return plan, err
+		}
+		return waiting.Proven(ctx, plan)
+	}
+	if waiting.DryRun {
+		p.Waited, err = Ahead(ctx, s, going, revision)
+	} else {
+		p.Waited, err = Await(ctx, s, going, wait)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return after(p.Waited)
+}
+
+func cancels(plan *Plan, o registry.Object) bool {
+	return slices.ContainsFunc(plan.Objects, func(back Object) bool { return back.Object == o && back.Held != "" })
+}

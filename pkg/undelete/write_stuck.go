@@ -1,0 +1,59 @@
+package undelete
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+// Stuck plans to cancel the deletion of a single object that began before the running etcd's history. That needs no
+// backup. It returns nil for any other object, and if the deletion can't be cancelled.
+func (p *Planner) Stuck(ctx context.Context) (*Plan, error) {
+	now, err := past.Get(ctx, p.Etcd, p.Target.Key(), 0)
+	if err != nil || now == nil {
+		return nil, err
+	}
+	if object, _ := registry.Metadata(now.Value); object == nil || object.DeletionTimestamp == nil {
+		return nil, nil
+	}
+	if _, err := past.FindDeletion(ctx, p.Etcd, now.Key); !errors.Is(err, past.ErrNotDeleted) {
+		return nil, err
+	}
+	kept := Kept{Target: p.Target, Values: []past.KeyValue{*now}, Then: p.Etcd, Revision: now.ModRevision}
+	if p.Target.Group != "" {
+		dependents, floor, err := p.lostDependents(ctx)
+		if err != nil {
+			return nil, err
+		}
+		kept.Values, kept.Revision = append(kept.Values, dependents...), floor
+		kept.Notes = []Note{{Text: "its deletion began before the history does; what its operator had removed by then is only in a backup"}}
+	}
+	plan, err := kept.Plan(ctx, p.Etcd)
+	if err != nil || !cancels(plan, p.Target.Object) {
+		return nil, err
+	}
+	return plan, nil
+}
+
+// lostDependents returns the objects with any owner that were intact at floor, the start of the running etcd's history,
+// and no longer are.
+func (p *Planner) lostDependents(ctx context.Context) (values []past.KeyValue, floor int64, err error) {
+	floor, head, err := p.Etcd.Bounds(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	prefix := p.Target.Prefix()
+	all := past.Span{From: prefix, End: prefix[:len(prefix)-1] + "0"} // the character after the slash
+	for lost, err := range past.GoneOrGoing(ctx, p.Etcd, all, floor, head, func(key string) bool { return !strings.HasPrefix(key, prefix+"events/") }) {
+		if err != nil {
+			return nil, 0, err
+		}
+		if object, _ := registry.Metadata(lost.Value); object != nil && len(object.OwnerReferences) > 0 {
+			values = append(values, lost.KeyValue)
+		}
+	}
+	return values, floor, nil
+}
