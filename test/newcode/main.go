@@ -1,5 +1,5 @@
 // Newcode checks the Go lines that are newer than a commit, also those that are not committed yet. It reports lines over
-// 160 columns, and conditions that assign to an outer variable. make lint runs it.
+// 160 columns, conditions that assign to an outer variable, and those with three or more && and ||. make lint runs it.
 //
 // These rules are newer than those in .golangci.yaml, and one run of golangci-lint compares with only one commit.
 //
@@ -68,7 +68,7 @@ func addedSince(ctx context.Context, dir, base string) (map[string][]lineRange, 
 		return nil, fmt.Errorf("find the commit %s, after which code is new: %w\nin a shallow clone, run: git fetch --unshallow", base, err)
 	}
 	// The flags overrule the user's settings of git.
-	diff, err := git(ctx, dir, "diff", "--unified=0", "--inter-hunk-context=0", "--find-renames", "--relative", "--no-prefix",
+	diff, err := git(ctx, dir, "diff", "--unified=0", "--inter-hunk-context=0", "--find-renames", "-l0", "--relative", "--no-prefix",
 		"--no-color", "--no-ext-diff", "--no-textconv", base, "--", "*.go")
 	if err != nil {
 		return nil, err

@@ -16,6 +16,9 @@ import (
 // maxColumns counts each character as one column, also a tab, as golangci-lint's lll does.
 const maxColumns = 160
 
+// maxOperators is how many && and || one condition may have, wherever it stands.
+const maxOperators = 2
+
 // lineRange includes its first and its last line. Lines count from 1.
 type lineRange struct{ first, last int }
 
@@ -42,7 +45,16 @@ func check(name string, source []byte) ([]finding, error) {
 			findings = append(findings, finding{lineRange{i + 1, i + 1}, fmt.Sprintf("the line has %d columns: break it to at most %d", columns, maxColumns)})
 		}
 	}
+	counted := map[token.Pos]bool{}
 	for node := range ast.Preorder(file) {
+		// Only the operators count as the place, so a change in a func literal doesn't make the condition around it new.
+		if operators := booleanOperators(node); len(operators) > maxOperators && !counted[operators[0]] {
+			for _, operator := range operators {
+				counted[operator] = true
+			}
+			lines := lineRange{positions.Position(operators[0]).Line, positions.Position(operators[len(operators)-1]).Line}
+			findings = append(findings, finding{lines, fmt.Sprintf("the condition has %d times && or ||: give its parts names", len(operators))})
+		}
 		// Only the variables count as the place, so a change in a long call doesn't make its old condition new.
 		if outer := outerTargets(initOf(node)); len(outer) > 0 {
 			lines := lineRange{positions.Position(outer[0].Pos()).Line, positions.Position(outer[len(outer)-1].End()).Line}
@@ -51,6 +63,24 @@ func check(name string, source []byte) ([]finding, error) {
 	}
 	slices.SortStableFunc(findings, func(a, b finding) int { return cmp.Compare(a.lines.first, b.lines.first) })
 	return findings, nil
+}
+
+// booleanOperators returns the places of the && and || that join a condition, from the left. The argument of a call is a
+// condition of its own.
+func booleanOperators(node ast.Node) []token.Pos {
+	switch node := node.(type) {
+	case *ast.ParenExpr:
+		return booleanOperators(node.X)
+	case *ast.UnaryExpr:
+		return booleanOperators(node.X)
+	case *ast.BinaryExpr:
+		left, right := booleanOperators(node.X), booleanOperators(node.Y)
+		if node.Op == token.LAND || node.Op == token.LOR {
+			left = append(left, node.OpPos)
+		}
+		return append(left, right...)
+	}
+	return nil
 }
 
 // initOf returns the statement before the condition of an if or a switch, or nil.
