@@ -1,5 +1,5 @@
-// Package promises tests that what a release offered keeps working: its Go API, its command line, its output for
-// programs, and what it has stored. README.md says how the test data was made.
+// Package promises tests that what a release offered keeps working: its command line, its output for programs, and
+// what it has stored. README.md says how the test data was made.
 package promises
 
 import (
@@ -23,7 +23,7 @@ func Keep(t testing.TB, file string, today []string, update bool) {
 	}
 	recorded := strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' })
 	if gone := without(recorded, today); len(gone) > 0 {
-		t.Errorf("users rely on these lines of %s; bring them back, if need be as hidden or deprecated:\n%s", file, strings.Join(gone, "\n"))
+		t.Errorf("users rely on these lines of %s; bring them back, or else delete them there, with a step in the changelog:\n%s", file, strings.Join(gone, "\n"))
 	}
 	added := without(today, recorded)
 	if len(added) == 0 {
