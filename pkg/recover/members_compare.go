@@ -91,15 +91,6 @@ func StoredMembers(source ListSource, binding bool, listed []etcd.Member, versio
 	return l
 }
 
-// NamedMembers returns a list of members whose addresses are not known.
-func NamedMembers(source ListSource, binding bool, names []string) MemberList {
-	l := MemberList{Source: source, Binding: binding}
-	for _, name := range names {
-		l.Members = append(l.Members, ListedMember{Name: name})
-	}
-	return l
-}
-
 // BindMembers returns the lists of a backup as binding, for nodes that know no newer members.
 func BindMembers(lists []MemberList) []MemberList { return bound(lists, ListedByBackup) }
 

@@ -90,8 +90,7 @@ func CheckOwner(owner *discover.Owner, override bool) error {
 	return &ManagedError{Owner: *owner}
 }
 
-// Examine returns a [ObstacleError] if something on the nodes would make the recovery fail. If their program is
-// too old to say, the error is [errors.ErrUnsupported].
+// Examine returns a [ObstacleError] if something on the nodes would make the recovery fail.
 func (p *Proposal) Examine(ctx context.Context, overruled []ObstacleKind) error {
 	found, err := Examine(ctx, p.jobs)
 	var names []string

@@ -22,7 +22,7 @@ func twoNodes(first, second int64, changes ...change) []*Remote {
 	for _, change := range changes {
 		change(a, b)
 	}
-	return []*Remote{a, b}
+	return withLists([]*Remote{a, b})
 }
 
 func quorum(a, b *Remote)  { a.Quorum, b.Quorum = true, true }

@@ -28,6 +28,9 @@ const Program = Home + "/" + node.Program
 // ErrProgram means that the program to copy can't run on a node.
 var ErrProgram = node.ErrBuild
 
+// errOldBuild means that a node's answer lacks what the checks of a recovery need.
+var errOldBuild = fmt.Errorf("%w: the one that it was given is too old; nothing was changed", ErrProgram)
+
 // remoteAnswerLimit is how long a node may take to answer a short request. It includes the start of a pod.
 const remoteAnswerLimit = 3 * time.Minute
 
@@ -56,7 +59,7 @@ type Remote struct {
 	Request string `json:"request,omitempty"`
 	// Apart means that its etcd has become a cluster of one, with a lower revision than another node. Its data isn't used.
 	Apart bool `json:"apart,omitempty"`
-	// Examines is false if the node's program is too old for [Obstacles] and [LossOf].
+	// Examines is always true. It is part of the JSON that scripts read.
 	Examines bool `json:"examines,omitempty"`
 	// Now is the node's time when it answered, and Ahead how far that was ahead of this machine's.
 	Now   time.Time     `json:"now,omitzero"`
@@ -89,13 +92,13 @@ func OpenNodesWith(ctx context.Context, targets []Target, own *node.Binary, noti
 		if err := n.ask(ctx, request{Op: opLook}, n); err != nil {
 			return err
 		}
+		if len(n.Lists) == 0 || n.Now.IsZero() {
+			return errOldBuild
+		}
 		if host := targets[i].Host; host != "" && host != n.Host {
 			return fmt.Errorf("this is a node of another cluster: its etcd has the address %s, not %s", n.Host, host)
 		}
-		if !n.Now.IsZero() {
-			n.Ahead = time.Until(n.Now)
-		}
-		nodes[i] = n
+		nodes[i], n.Ahead = n, time.Until(n.Now)
 		return nil
 	})
 	nodes = slices.DeleteFunc(nodes, func(n *Remote) bool { return n == nil })

@@ -63,7 +63,7 @@ func askOthers(ctx context.Context, jobs []RemoteJob) ([]OtherMember, error) {
 	}
 	peers, answers := PeerURLs(jobs[0].others(nil), own), make([]PeerAnswers, len(jobs))
 	failed := node.Each(jobs, func(i int, job RemoteJob) error {
-		if len(peers) == 0 || job.node.Lists == nil { // an older program can't ask
+		if len(peers) == 0 {
 			return nil
 		}
 		if err := job.node.ask(ctx, request{Op: opAsk, Peers: peers}, &answers[i]); err != nil {
@@ -80,9 +80,6 @@ func askOthers(ctx context.Context, jobs []RemoteJob) ([]OtherMember, error) {
 
 // examineAll returns the obstacles on the nodes of the jobs, and sets f.Size and f.Machines.
 func (f *NodeFindings) examineAll(ctx context.Context, jobs []RemoteJob) ([]Obstacle, error) {
-	if slices.ContainsFunc(jobs, func(j RemoteJob) bool { return !j.node.Examines }) {
-		return nil, fmt.Errorf("%w: the program on the nodes is too old to check them in advance", errors.ErrUnsupported)
-	}
 	var needs Needs
 	if err := jobs[0].node.ask(ctx, request{Op: opNeeds, Job: &jobs[0]}, &needs); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrRefused, jobs[0].node.Member, err)

@@ -14,7 +14,7 @@ import (
 
 // answering returns the job of a node with fixed answers.
 func answering(needs Needs, found ...Obstacle) RemoteJob {
-	return RemoteJob{node: &Remote{Examines: true, shell: func(_ context.Context, script string, _ io.Reader, out io.Writer) error {
+	return RemoteJob{node: &Remote{shell: func(_ context.Context, script string, _ io.Reader, out io.Writer) error {
 		if strings.Contains(script, opNeeds) {
 			return json.NewEncoder(out).Encode(needs)
 		}

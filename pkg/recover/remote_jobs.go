@@ -64,11 +64,11 @@ func compareData(a, b *Remote) int {
 	return cmp.Compare(ahead, 0)
 }
 
-// peers returns the members in the node's data. It prefers their addresses, because not every node knows every name.
+// peers returns the addresses of the members in the node's data, because not every node knows every name.
 func (n *Remote) peers() (all []string) {
 	at := slices.IndexFunc(n.Lists, func(l MemberList) bool { return l.Source == ListedByData })
 	if at < 0 {
-		return n.Members
+		return nil
 	}
 	for _, m := range n.Lists[at].Members {
 		all = append(all, m.PeerURLs...)
@@ -121,9 +121,6 @@ func (j RemoteJob) part(n *Remote) RemoteJob {
 // RestoreNodes returns the jobs that restore a backup, which the first node has received.
 func RestoreNodes(nodes []*Remote, common RemoteJob, backup *Review) ([]RemoteJob, error) {
 	lists := backup.Lists
-	if lists == nil { // the node's program is older
-		lists = []MemberList{NamedMembers(ListedByBackup, false, backup.Members)}
-	}
 	// Otherwise the nodes know better: one may have been replaced since.
 	if nodes[0].Revision < backup.Revision || !slices.ContainsFunc(nodes, func(n *Remote) bool { return n.HasData() || len(n.Members) > 1 }) {
 		lists = BindMembers(lists)
@@ -241,9 +238,7 @@ func has(nodes []*Remote, member string) bool {
 // or be lost: otherwise they could keep running as a second cluster.
 func everyone(nodes []*Remote, common RemoteJob, lists []MemberList) (jobs []RemoteJob, err error) {
 	for _, n := range nodes {
-		if common.lists = append(common.lists, n.Lists...); n.Lists == nil { // its program is older
-			common.lists = append(common.lists, NamedMembers(ListedByData, true, n.Members))
-		}
+		common.lists = append(common.lists, n.Lists...)
 		common.Members = append(common.Members, restore.Target{Name: n.Member, PeerURLs: n.PeerURLs})
 	}
 	common.lists = append(common.lists, lists...)

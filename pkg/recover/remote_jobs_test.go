@@ -9,12 +9,31 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
+func peerURLsOf(name string) []string { return []string{"https://" + name + ":2380"} }
+
+// listsOfNames returns the members of one source, as a node reads them.
+func listsOfNames(source ListSource, names ...string) []MemberList {
+	list := MemberList{Source: source, Binding: source == ListedByData}
+	for _, name := range names {
+		list.Members = append(list.Members, ListedMember{Name: name, PeerURLs: peerURLsOf(name)})
+	}
+	return []MemberList{list}
+}
+
+// withLists gives each node its address, and the list that its Members come from.
+func withLists(nodes []*Remote) []*Remote {
+	for _, n := range nodes {
+		n.PeerURLs, n.Lists = peerURLsOf(n.Member), listsOfNames(ListedByData, n.Members...)
+	}
+	return nodes
+}
+
 func TestJobs(t *testing.T) {
 	members := []restore.Target{{Name: "a"}, {Name: "b"}, {Name: "c"}}
 	last, next := &Plan{ID: "last", Members: members}, &Plan{ID: "next", Members: members}
 	undo := &Plan{ID: "undo", Undoes: "last", Members: members}
 	backup := func(nodes []*Remote, j RemoteJob) ([]RemoteJob, error) {
-		return RestoreNodes(nodes, j, &Review{SHA256: "sum", Revision: 500, Members: []string{"a", "b", "replaced"}})
+		return RestoreNodes(nodes, j, &Review{SHA256: "sum", Revision: 500, Lists: listsOfNames(ListedByBackup, "a", "b", "replaced")})
 	}
 	resume := func(nodes []*Remote, j RemoteJob) ([]RemoteJob, error) { return Resume(nodes, j), nil }
 	empty := func(n *Remote) { n.Revision, n.Members, n.Quorum, n.Term = 200, []string{n.Member}, true, 0 }
@@ -65,7 +84,7 @@ func TestJobs(t *testing.T) {
 		var common RemoteJob
 		test.change(nodes[0], nodes[1], nodes[2], &common)
 		nodes = slices.DeleteFunc(nodes, func(n *Remote) bool { return n.Member == "" })
-		order(nodes)
+		order(withLists(nodes))
 		jobs, err := test.plan(nodes, common)
 		if wrong := CheckNodes(nodes, common.Lost); wrong != nil {
 			jobs, err = nil, wrong

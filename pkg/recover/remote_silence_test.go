@@ -94,7 +94,7 @@ func TestASlowNodeGetsTheUsersTimeout(t *testing.T) {
 	})
 }
 
-// Nodes with an earlier build read and write the job without a timeout.
+// A job that an earlier build has saved has no timeout.
 func TestASavedJobIsAJob(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "job")
 	if err := node.Save(path, &savedJob{RemoteJob{ID: "a"}, time.Minute}); err != nil {

@@ -92,9 +92,7 @@ func (o *recoverOptions) recoverAll(ctx context.Context, nodes []*recover.Remote
 		return o.explainRefusal(err, nodes)
 	}
 	o.Noticef("checking the nodes, and the connections between them")
-	if err := plan.Examine(ctx, o.overruled); errors.Is(err, errors.ErrUnsupported) {
-		o.Warn(warning.Advisory("the program on the nodes is too old to check them in advance; use --program with a build of this release"))
-	} else if err != nil {
+	if err := plan.Examine(ctx, o.overruled); err != nil {
 		return o.explainRefusal(o.withRaise(err, nodes, plan.Size), nodes)
 	}
 	shown.Backup, shown.Undone, shown.LeftOut, shown.Size = plan.Backup, plan.Loss(ctx), plan.Others, plan.Size
