@@ -17,6 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
@@ -99,12 +100,12 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 func writeFiles(t *testing.T, cluster *etcdtest.Cluster) string {
 	t.Helper()
 	dir := t.TempDir()
-	client := cluster.Authority.Issue(etcdtest.Leaf{CommonName: "client"})
-	expired := cluster.Authority.Issue(etcdtest.Expired("client"))
-	stranger := etcdtest.NewAuthority(t, "stranger")
+	client := cluster.Authority.Issue(certs.Leaf{CommonName: "client"})
+	expired := cluster.Authority.Issue(certs.Expired("client"))
+	stranger := certs.NewAuthority("stranger")
 	for name, data := range map[string][]byte{
-		"ca.crt": cluster.Authority.PEM, "client.crt": client.CertPEM, "client.key": client.KeyPEM,
-		"expired.crt": expired.CertPEM, "expired.key": expired.KeyPEM, "other-ca.crt": stranger.PEM,
+		"ca.crt": cluster.Authority.CertPEM, "client.crt": client.CertPEM, "client.key": client.KeyPEM,
+		"expired.crt": expired.CertPEM, "expired.key": expired.KeyPEM, "other-ca.crt": stranger.CertPEM,
 		"none.db": []byte("this is no snapshot at all\n"), "empty.db": nil,
 	} {
 		write(t, filepath.Join(dir, name), data)
@@ -132,9 +133,9 @@ func writeFiles(t *testing.T, cluster *etcdtest.Cluster) string {
 func writeNode(t *testing.T, dir string, cluster *etcdtest.Cluster) {
 	t.Helper()
 	const pki = "/etc/kubernetes/pki/etcd/"
-	own, client := cluster.Members[0], cluster.Authority.Issue(etcdtest.Leaf{CommonName: "client", NotAfter: time.Now().Add(1000 * time.Hour)})
+	own, client := cluster.Members[0], cluster.Authority.Issue(certs.Leaf{CommonName: "client", NotAfter: time.Now().Add(1000 * time.Hour)})
 	for name, data := range map[string][]byte{
-		pki + "ca.crt": cluster.Authority.PEM, pki + "healthcheck-client.crt": client.CertPEM, pki + "healthcheck-client.key": client.KeyPEM,
+		pki + "ca.crt": cluster.Authority.CertPEM, pki + "healthcheck-client.crt": client.CertPEM, pki + "healthcheck-client.key": client.KeyPEM,
 		"/etc/kubernetes/manifests/etcd.yaml": []byte(`{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "etcd", "namespace": "kube-system"},
 			"spec": {"containers": [{"name": "etcd", "command": ["etcd", "--name=` + own.Name + `", "--client-cert-auth=true", "--trusted-ca-file=` + pki + `ca.crt",
 			"--cert-file=` + pki + `server.crt", "--listen-client-urls=` + own.ClientURL + `"]}]}}`),

@@ -14,21 +14,21 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // kubeadm's certificates expire together, so the API server's is the first that a user meets.
 func TestExpiredAPIServer(t *testing.T) {
 	t.Parallel()
-	authority := etcdtest.NewAuthority(t, "kubernetes")
+	authority := certs.NewAuthority("kubernetes")
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
-	server.TLS = &tls.Config{Certificates: []tls.Certificate{authority.Issue(etcdtest.Expired("kube-apiserver")).TLS(t)}}
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{authority.Issue(certs.Expired("kube-apiserver")).TLS()}}
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.StartTLS()
 	defer server.Close()
 	file := filepath.Join(t.TempDir(), "kubeconfig")
 	config := fmt.Sprintf("{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: %q, certificate-authority-data: %q}}]}",
-		server.URL, base64.StdEncoding.EncodeToString(authority.PEM))
+		server.URL, base64.StdEncoding.EncodeToString(authority.CertPEM))
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // recordAndReplay runs health, and checks that its recording gives the same. It returns the recording and the output.
@@ -51,7 +52,7 @@ func TestRecordAndReplay(t *testing.T) {
 	d.write(manifest, strings.Replace(string(text), "command: [etcd,",
 		"env: [{name: ETCD_ROOT_PASSWORD, value: planted-root}, {name: ETCD_DISCOVERY_TOKEN, value: planted-variable}]\n    command: "+
 			`[etcd, --initial-cluster-token=planted-flag, "--discovery-proxy=https://u:planted-url@127.0.0.1:1",`, 1))
-	d.issue(pki+"/server", etcdtest.Leaf{})
+	d.issue(pki+"/server", certs.Leaf{})
 	onNode := []string{"--on-node", "--node-root", d.root, "--timeout", "30s"}
 
 	if _, out := recordAndReplay(t, cli.ExitFindings, append(onNode, "--deep")...); !strings.Contains(out, "/registry/configmaps/a/broken can't be decoded") {

@@ -15,15 +15,16 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // TestRelayCommand runs the relay pod's command against a real etcd.
 func TestRelayCommand(t *testing.T) {
 	c := etcdtest.Start(t, 1, etcdtest.Options{})
-	pair := c.Authority.Issue(etcdtest.Leaf{CommonName: "node"})
+	pair := c.Authority.Issue(certs.Leaf{CommonName: "node"})
 	dir := t.TempDir()
 	args := []string{"relay", "--member=" + c.Members[0].Addr()}
-	for name, content := range map[string][]byte{"cacert": c.Authority.PEM, "cert": pair.CertPEM, "key": pair.KeyPEM} {
+	for name, content := range map[string][]byte{"cacert": c.Authority.CertPEM, "cert": pair.CertPEM, "key": pair.KeyPEM} {
 		path := filepath.Join(dir, name)
 		if err := os.WriteFile(path, content, 0o600); err != nil {
 			t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
@@ -59,8 +60,8 @@ spec:
     volumeMounts: [{name: data, mountPath: /var/lib/etcd}, {name: certs, mountPath: /%s}]
   volumes: [{name: data, hostPath: {path: /var/lib/etcd}}, {name: certs, hostPath: {path: /%s}}]
 `, strings.Join(initial, ","), own.ClientURL, own.ClientURL, own.PeerURL, pki, pki, pki, pki, pki))
-	d.write(pki+"/ca.crt", string(cluster.Authority.PEM))
-	d.issue(pki+"/healthcheck-client", etcdtest.Leaf{CommonName: "kube-etcd-healthcheck-client", NotAfter: time.Now().Add(365 * 24 * time.Hour)})
+	d.write(pki+"/ca.crt", string(cluster.Authority.CertPEM))
+	d.issue(pki+"/healthcheck-client", certs.Leaf{CommonName: "kube-etcd-healthcheck-client", NotAfter: time.Now().Add(365 * 24 * time.Hour)})
 	return d
 }
 
@@ -75,7 +76,7 @@ func (d nodeDisk) write(name, content string) {
 	}
 }
 
-func (d nodeDisk) issue(name string, leaf etcdtest.Leaf) {
+func (d nodeDisk) issue(name string, leaf certs.Leaf) {
 	pair := d.cluster.Authority.Issue(leaf)
 	d.write(name+".crt", string(pair.CertPEM))
 	d.write(name+".key", string(pair.KeyPEM))
@@ -244,18 +245,18 @@ func TestOnNodeCertificates(t *testing.T) {
 	}
 	d.wantRows("readable by all", map[string]bool{"a": true}, probe+".key (mode 0644): chmod 600")
 
-	d.issue(pki+"/healthcheck-client", etcdtest.Leaf{CommonName: "soon", NotAfter: time.Now().Add(50 * time.Hour)})
+	d.issue(pki+"/healthcheck-client", certs.Leaf{CommonName: "soon", NotAfter: time.Now().Add(50 * time.Hour)})
 	if code, out, errOut := d.run("status"); code != cli.ExitFindings || !strings.Contains(out, "the client certificate CN=soon ends in 2 days, at ") {
 		t.Errorf("ends soon: exit code %d, %s%s", code, out, errOut)
 	}
 	if _, out, _ := d.run("backup", "-f", filepath.Join(t.TempDir(), "s.db")); !strings.Contains(out, "warning   the client certificate CN=soon ends in 2 days") {
 		t.Errorf("a backup with a certificate that ends soon: %s", out)
 	}
-	d.issue(pki+"/healthcheck-client", etcdtest.Expired("probe"))
-	d.issue("etc/kubernetes/pki/apiserver-etcd-client", etcdtest.Leaf{CommonName: "apiserver", NotAfter: year})
+	d.issue(pki+"/healthcheck-client", certs.Expired("probe"))
+	d.issue("etc/kubernetes/pki/apiserver-etcd-client", certs.Leaf{CommonName: "apiserver", NotAfter: year})
 	d.wantRows("ended, and another", map[string]bool{"a": true}, "not used: ", probe+".crt ended at ")
 
-	d.issue("etc/kubernetes/pki/apiserver-etcd-client", etcdtest.Expired("apiserver"))
+	d.issue("etc/kubernetes/pki/apiserver-etcd-client", certs.Expired("apiserver"))
 	code, _, errOut := d.run("status")
 	if code != cli.ExitError || !strings.Contains(errOut, probe+".crt ended at") || !strings.Contains(errOut, "hint: renew it") {
 		t.Errorf("all ended: exit code %d, %s", code, errOut)
@@ -275,14 +276,14 @@ func TestOnNodeCertificates(t *testing.T) {
 	if _, _, errOut = d.run("status"); strings.Count(errOut, "ca.crt: no such file") != 1 {
 		t.Errorf("no authority: %s", errOut)
 	}
-	d.write(pki+"/ca.crt", string(d.cluster.Authority.PEM)) // a full disk left the pair empty
+	d.write(pki+"/ca.crt", string(d.cluster.Authority.CertPEM)) // a full disk left the pair empty
 	d.write(pki+"/healthcheck-client.crt", "")
 	d.write(pki+"/healthcheck-client.key", "")
 	code, _, errOut = d.run("status")
 	if code != cli.ExitError || !strings.Contains(errOut, probe+".crt is empty") {
 		t.Errorf("empty pair: exit code %d, %s", code, errOut)
 	}
-	d.issue("given", etcdtest.Leaf{})
+	d.issue("given", certs.Leaf{})
 	given := filepath.Join(d.root, "given")
 	code, out, errOut := d.run("status", "--cacert", filepath.Join(d.root, pki, "ca.crt"), "--cert", given+".crt", "--key", given+".key")
 	if code != cli.ExitOK || !strings.Contains(out, "1 of 1 members") {
@@ -294,7 +295,7 @@ func TestOnNodeCertificates(t *testing.T) {
 // node, and others by their address.
 func TestOnNodeVerifiesNames(t *testing.T) {
 	root := t.TempDir()
-	cluster := etcdtest.Start(t, 1, etcdtest.Options{Server: etcdtest.Leaf{Names: []string{"elsewhere.example"}}})
+	cluster := etcdtest.Start(t, 1, etcdtest.Options{Server: certs.Leaf{Names: []string{"elsewhere.example"}}})
 	d := nodeDisk{t, root, cluster}
 	own := cluster.Members[0]
 	good := newNodeDisk(t, 1)
@@ -303,8 +304,8 @@ func TestOnNodeVerifiesNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.write("etc/kubernetes/manifests/etcd.yaml", strings.ReplaceAll(string(content), good.cluster.Members[0].ClientURL, own.ClientURL))
-	d.write(pki+"/ca.crt", string(cluster.Authority.PEM))
-	d.issue(pki+"/healthcheck-client", etcdtest.Leaf{})
+	d.write(pki+"/ca.crt", string(cluster.Authority.CertPEM))
+	d.issue(pki+"/healthcheck-client", certs.Leaf{})
 	code, out, errOut := d.run("status")
 	if code != cli.ExitFindings || !strings.Contains(out, "another name") || !strings.Contains(errOut, "subjectAltName") {
 		t.Errorf("exit code %d: %s%s", code, out, errOut)

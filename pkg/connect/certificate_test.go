@@ -14,19 +14,19 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // writeCert issues a client certificate from a new CA.
-func writeCert(t *testing.T, leaf etcdtest.Leaf) Files {
+func writeCert(t *testing.T, leaf certs.Leaf) Files {
 	t.Helper()
-	return writePair(t, etcdtest.NewAuthority(t, "test"), leaf)
+	return writePair(t, certs.NewAuthority("test"), leaf)
 }
 
 func TestCertificates(t *testing.T) {
 	now := time.Now()
-	good, other, expired := writeCert(t, etcdtest.Leaf{}), writeCert(t, etcdtest.Leaf{}), writeCert(t, etcdtest.Expired("client"))
-	future := writeCert(t, etcdtest.Leaf{NotBefore: now.Add(time.Hour), NotAfter: now.Add(2 * time.Hour)})
+	good, other, expired := writeCert(t, certs.Leaf{}), writeCert(t, certs.Leaf{}), writeCert(t, certs.Expired("client"))
+	future := writeCert(t, certs.Leaf{NotBefore: now.Add(time.Hour), NotAfter: now.Add(2 * time.Hour)})
 	dir := t.TempDir()
 	empty, text := filepath.Join(dir, "empty.pem"), filepath.Join(dir, "text.pem")
 	for name, content := range map[string]string{empty: "", text: "to do\n"} {
@@ -68,7 +68,7 @@ func TestCertificates(t *testing.T) {
 }
 
 func TestCertificateOrder(t *testing.T) {
-	files := writeCert(t, etcdtest.Leaf{})
+	files := writeCert(t, certs.Leaf{})
 	for _, test := range []struct {
 		name   string
 		files  Files

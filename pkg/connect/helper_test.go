@@ -18,9 +18,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	testneeds "github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -28,8 +28,8 @@ import (
 // options of each helper to read.
 func helperOpener(t *testing.T, cluster discover.Cluster, images []string, to dialer, read *[]relay.HelperOptions) *opener {
 	t.Helper()
-	authority := etcdtest.NewAuthority(t, "etcd-ca")
-	pair := authority.Issue(etcdtest.Leaf{CommonName: "kube-etcd-healthcheck-client"})
+	authority := certs.NewAuthority("etcd-ca")
+	pair := authority.Issue(certs.Leaf{CommonName: "kube-etcd-healthcheck-client"})
 	node := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node0"}}
 	node.APIVersion, node.Kind = "v1", "Node"
 	node.Status.Images = []corev1.ContainerImage{{Names: images}}
@@ -46,7 +46,7 @@ func helperOpener(t *testing.T, cluster discover.Cluster, images []string, to di
 	o.Kubernetes.Host = server.URL
 	o.readNode = func(_ context.Context, options relay.HelperOptions) (*relay.Files, error) {
 		*read = append(*read, options)
-		return &relay.Files{CA: authority.PEM, Cert: pair.CertPEM, Key: pair.KeyPEM}, nil
+		return &relay.Files{CA: authority.CertPEM, Cert: pair.CertPEM, Key: pair.KeyPEM}, nil
 	}
 	return o
 }
@@ -98,11 +98,11 @@ func TestHelperReadsOnceForTwoClusters(t *testing.T) {
 // If the etcd pod has a shell, no pod is created.
 func TestHelperUsesThePodsShell(t *testing.T) {
 	testneeds.Unix(t, "sh")
-	authority := etcdtest.NewAuthority(t, "etcd-ca")
-	pair := authority.Issue(etcdtest.Leaf{CommonName: "healthcheck"})
+	authority := certs.NewAuthority("etcd-ca")
+	pair := authority.Issue(certs.Leaf{CommonName: "healthcheck"})
 	dir := t.TempDir()
 	files := discover.NodeFiles{CA: filepath.Join(dir, "ca.crt"), Cert: filepath.Join(dir, "a client.crt"), Key: filepath.Join(dir, "client.key")}
-	for path, content := range map[string][]byte{files.CA: authority.PEM, files.Cert: pair.CertPEM, files.Key: pair.KeyPEM} {
+	for path, content := range map[string][]byte{files.CA: authority.CertPEM, files.Cert: pair.CertPEM, files.Key: pair.KeyPEM} {
 		if err := os.WriteFile(path, content, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -127,7 +127,7 @@ func TestHelperUsesThePodsShell(t *testing.T) {
 	}
 	got := o.readInPods(t.Context(), dialer, cluster)
 	want := &Certificate{
-		CA: authority.PEM, Cert: pair.CertPEM, Key: pair.KeyPEM,
+		CA: authority.CertPEM, Cert: pair.CertPEM, Key: pair.KeyPEM,
 		FromCA: "node0:" + files.CA, FromCert: "node0:" + files.Cert, FromKey: "node0:" + files.Key,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -221,8 +221,8 @@ func TestHelperWithoutTheRightToCreatePods(t *testing.T) {
 	}
 	cluster := relayCluster()
 	cluster.Pods[0].PodFiles, cluster.Pods[0].Ready = cluster.Pods[0].NodeFiles, true
-	authority := etcdtest.NewAuthority(t, "ca")
-	pair := authority.Issue(etcdtest.Leaf{})
+	authority := certs.NewAuthority("ca")
+	pair := authority.Issue(certs.Leaf{})
 	k.dialer = execDialer{func(_ tunnel.Pod, _ string, argv []string) (string, error) {
 		switch path := argv[len(argv)-1]; {
 		case strings.HasSuffix(path, ".key"):
@@ -230,7 +230,7 @@ func TestHelperWithoutTheRightToCreatePods(t *testing.T) {
 		case strings.HasSuffix(path, "client.crt"):
 			return string(pair.CertPEM), nil
 		}
-		return string(authority.PEM), nil
+		return string(authority.CertPEM), nil
 	}}
 	c, err := o.openHelped(t.Context(), k, cluster)
 	if err != nil {

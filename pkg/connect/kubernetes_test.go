@@ -23,8 +23,8 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 func TestChoose(t *testing.T) {
@@ -181,12 +181,12 @@ func TestUnreachable(t *testing.T) {
 // An API server is reached in its pod, whatever address the kubeconfig has, and must prove
 // that it is an API server.
 func TestServerConfig(t *testing.T) {
-	authority := etcdtest.NewAuthority(t, "kubernetes")
+	authority := certs.NewAuthority("kubernetes")
 	config := &rest.Config{Host: "https://balancer.example.com", Proxy: http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.example.com"})}
-	config.CAData = authority.PEM
+	config.CAData = authority.CertPEM
 	for name, works := range map[string]bool{"kubernetes.default.svc": true, "node0": false} {
 		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") }))
-		server.TLS = &tls.Config{Certificates: []tls.Certificate{authority.Issue(etcdtest.Leaf{Names: []string{name}}).TLS(t)}}
+		server.TLS = &tls.Config{Certificates: []tls.Certificate{authority.Issue(certs.Leaf{Names: []string{name}}).TLS()}}
 		server.Config.ErrorLog = log.New(io.Discard, "", 0)
 		server.StartTLS()
 		defer server.Close()

@@ -15,13 +15,14 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // openDisk opens the etcd of a node with these files, and with a client certificate of servers in three others.
 func openDisk(t *testing.T, servers *etcdtest.Cluster, client Files, files map[string]string) *Cluster {
 	t.Helper()
-	root, pair := t.TempDir(), servers.Authority.Issue(etcdtest.Leaf{CommonName: "client"})
-	files[client.CA], files[client.Cert], files[client.Key] = string(servers.Authority.PEM), string(pair.CertPEM), string(pair.KeyPEM)
+	root, pair := t.TempDir(), servers.Authority.Issue(certs.Leaf{CommonName: "client"})
+	files[client.CA], files[client.Cert], files[client.Key] = string(servers.Authority.CertPEM), string(pair.CertPEM), string(pair.KeyPEM)
 	for name, text := range files {
 		name = filepath.Join(root, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, []byte(text), 0o640)); err != nil {

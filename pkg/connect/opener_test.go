@@ -17,8 +17,8 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 var tlsCluster = discover.Cluster{Name: "main", Pods: []discover.Pod{{
@@ -107,11 +107,11 @@ func (d tcpDialer) Exec(context.Context, tunnel.Pod, string, []string, io.Writer
 }
 
 // writePair issues a certificate and returns its files.
-func writePair(t *testing.T, authority *etcdtest.Authority, leaf etcdtest.Leaf) Files {
+func writePair(t *testing.T, authority *certs.Authority, leaf certs.Leaf) Files {
 	t.Helper()
 	pair, dir := authority.Issue(leaf), t.TempDir()
 	f := Files{filepath.Join(dir, "ca.crt"), filepath.Join(dir, "client.crt"), filepath.Join(dir, "client.key")}
-	for path, data := range map[string][]byte{f.CA: authority.PEM, f.Cert: pair.CertPEM, f.Key: pair.KeyPEM} {
+	for path, data := range map[string][]byte{f.CA: authority.CertPEM, f.Cert: pair.CertPEM, f.Key: pair.KeyPEM} {
 		if err := os.WriteFile(path, data, 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // podlessCluster returns relayCluster without its pods. node1 has no files that can be trusted.
@@ -145,10 +146,10 @@ func TestPodlessWithOwnCertificate(t *testing.T) {
 	cluster.Pods = cluster.Pods[:1]
 	cluster.Pods[0].ClientURLs = []string{member.ClientURL}
 	o, _, _ := podlessOpener(t, cluster)
-	pair := running.Authority.Issue(etcdtest.Leaf{CommonName: "user"})
+	pair := running.Authority.Issue(certs.Leaf{CommonName: "user"})
 	o.Timeout, o.Secret, o.Offer = time.Minute, "a/b", func(context.Context, Access) (bool, error) { return true, nil }
 	o.readSecret = func(context.Context, discover.Client, discover.Cluster, discover.CredentialOptions) (*discover.Secret, error) {
-		return &discover.Secret{CA: running.Authority.PEM, Cert: pair.CertPEM, Key: pair.KeyPEM}, nil
+		return &discover.Secret{CA: running.Authority.CertPEM, Cert: pair.CertPEM, Key: pair.KeyPEM}, nil
 	}
 	o.startRelay = func(_ context.Context, options relay.Options) (startedRelay, error) {
 		if options.Place.Key != "" {

@@ -20,6 +20,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 func TestReadOnlyWithoutCertificateUsesExec(t *testing.T) {
@@ -60,7 +61,7 @@ func TestThroughPods(t *testing.T) {
 			pod := discover.Pod{Namespace: "kube-system", Name: "etcd-node0", Node: "node0", ClientPort: 2379, TLS: !plain, ServerName: "localhost"}
 			o := testOpener(t, tcpDialer{cluster.Members[0].Addr()}, discover.Cluster{Name: "main", Namespace: "kube-system", Pods: []discover.Pod{pod}})
 			if !plain {
-				o.Files = writePair(t, cluster.Authority, etcdtest.Leaf{CommonName: "client"})
+				o.Files = writePair(t, cluster.Authority, certs.Leaf{CommonName: "client"})
 			}
 			c, err := o.openOne(t)
 			if err != nil {

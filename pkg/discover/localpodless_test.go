@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -277,7 +277,7 @@ func TestFlagsOfK3s(t *testing.T) {
 
 func TestCertificateWithoutLoopback(t *testing.T) {
 	root := copyNode(t, "kubespray")
-	pair := etcdtest.NewAuthority(t, "ca").Issue(etcdtest.Leaf{CommonName: "etcd1", Names: []string{"10.9.0.1"}})
+	pair := certs.NewAuthority("ca").Issue(certs.Leaf{CommonName: "etcd1", Names: []string{"10.9.0.1"}})
 	writeFile(t, filepath.Join(root, "etc/ssl/etcd/ssl/member-node0.pem"), string(pair.CertPEM))
 	if _, c := readOne(t, root); c.ServerName != "10.9.0.1" {
 		t.Errorf("%s must have the name %q", c.URL, c.ServerName)

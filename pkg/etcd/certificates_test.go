@@ -6,14 +6,15 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // After the first connection, a client knows both of its certificates, and Observe includes them.
 func TestClientSeesCertificates(t *testing.T) {
 	serverEnds, clientEnds := time.Now().Add(20*24*time.Hour), time.Now().Add(3*24*time.Hour)
-	cluster := etcdtest.Start(t, 1, etcdtest.Options{Server: etcdtest.Leaf{CommonName: "server", NotAfter: serverEnds}})
+	cluster := etcdtest.Start(t, 1, etcdtest.Options{Server: certs.Leaf{CommonName: "server", NotAfter: serverEnds}})
 	client := cluster.OpenWith(cluster.Members[0].Endpoint(), etcd.Options{
-		TLS: cluster.Authority.ClientTLS(etcdtest.Leaf{CommonName: "me", NotAfter: clientEnds}),
+		TLS: cluster.Authority.ClientTLS(certs.Leaf{CommonName: "me", NotAfter: clientEnds}),
 	})
 	if got := client.Certificates(); len(got) != 0 {
 		t.Errorf("before any connection: %v", got)

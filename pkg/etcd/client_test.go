@@ -17,6 +17,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // deadline is long, because only failing tests reach it.
@@ -38,7 +39,7 @@ func atOnce(ctx context.Context, t *testing.T, err error) {
 }
 
 func TestServerNameIsVerified(t *testing.T) {
-	cluster := etcdtest.Start(t, 1, etcdtest.Options{Server: etcdtest.Leaf{Names: []string{"node-1", "127.0.0.1"}}})
+	cluster := etcdtest.Start(t, 1, etcdtest.Options{Server: certs.Leaf{Names: []string{"node-1", "127.0.0.1"}}})
 	tests := []struct {
 		name string
 		want error
@@ -68,8 +69,8 @@ func TestServerNameIsVerified(t *testing.T) {
 
 func TestCertificateErrors(t *testing.T) {
 	good := etcdtest.Start(t, 1, etcdtest.Options{})
-	expired := etcdtest.Start(t, 1, etcdtest.Options{Server: etcdtest.Expired("etcd")})
-	stranger := etcdtest.NewAuthority(t, "stranger")
+	expired := etcdtest.Start(t, 1, etcdtest.Options{Server: certs.Expired("etcd")})
+	stranger := certs.NewAuthority("stranger")
 
 	tests := []struct {
 		name    string
@@ -78,13 +79,13 @@ func TestCertificateErrors(t *testing.T) {
 		want    error
 		says    string
 	}{
-		{"wrong CA", good, func() *tls.Config { return stranger.ClientTLS(etcdtest.Leaf{}) }, etcd.ErrUntrusted, "unknown authority"},
+		{"wrong CA", good, func() *tls.Config { return stranger.ClientTLS(certs.Leaf{}) }, etcd.ErrUntrusted, "unknown authority"},
 		{"no roots at all", good, func() *tls.Config { return nil }, etcd.ErrUntrusted, "unknown authority"},
 		{"server's expired", expired, expired.TLS, etcd.ErrExpired, "server certificate"},
-		{"client's expired", good, func() *tls.Config { return good.Authority.ClientTLS(etcdtest.Expired("admin")) }, etcd.ErrExpired, "CN=admin"},
+		{"client's expired", good, func() *tls.Config { return good.Authority.ClientTLS(certs.Expired("admin")) }, etcd.ErrExpired, "CN=admin"},
 		{"no client certificate", good, func() *tls.Config { return &tls.Config{RootCAs: good.Authority.Pool()} }, etcd.ErrClientCert, "none was given"},
 		{"client's from another CA", good, func() *tls.Config {
-			config := stranger.ClientTLS(etcdtest.Leaf{CommonName: "spy"})
+			config := stranger.ClientTLS(certs.Leaf{CommonName: "spy"})
 			config.RootCAs = good.Authority.Pool()
 			return config
 		}, etcd.ErrClientCert, "CN=spy"},
@@ -92,7 +93,7 @@ func TestCertificateErrors(t *testing.T) {
 			return &tls.Config{RootCAs: good.Authority.Pool(), MaxVersion: tls.VersionTLS12}
 		}, etcd.ErrClientCert, "none was given"},
 		{"client's expired, TLS 1.2", good, func() *tls.Config {
-			config := good.Authority.ClientTLS(etcdtest.Expired("admin"))
+			config := good.Authority.ClientTLS(certs.Expired("admin"))
 			config.MaxVersion = tls.VersionTLS12
 			return config
 		}, etcd.ErrExpired, "CN=admin"},

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
-
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
@@ -58,7 +58,7 @@ func TestRealStates(t *testing.T) {
 		{"fragmentation", "H23", fragmented, []string{"db-in-use-least=1MiB"}, Warning, "in use"},
 		{"leaders come and go", "H11", churned, nil, Warning, "leader"},
 		{"hash mismatch", "H40", altered, nil, Critical, "hash"},
-		{"a certificate ends", "H45", start(1, etcdtest.Options{Server: etcdtest.Leaf{NotAfter: time.Now().Add(5 * 24 * time.Hour)}}), nil, Critical, "certificate"},
+		{"a certificate ends", "H45", start(1, etcdtest.Options{Server: certs.Leaf{NotAfter: time.Now().Add(5 * 24 * time.Hour)}}), nil, Critical, "certificate"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

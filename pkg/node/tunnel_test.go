@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // apiServer is a Host that has only the API server's flags.
@@ -26,7 +27,7 @@ func (h apiServer) File(_ node.Part, flag string) (string, error) { return h.fla
 func TestTunnel(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
-	pair, dir := cluster.Authority.Issue(etcdtest.Leaf{CommonName: "kube-apiserver"}), t.TempDir()
+	pair, dir := cluster.Authority.Issue(certs.Leaf{CommonName: "kube-apiserver"}), t.TempDir()
 	file := func(name string, content []byte) string {
 		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
 			t.Fatal(err)
@@ -34,7 +35,7 @@ func TestTunnel(t *testing.T) {
 		return filepath.Join(dir, name)
 	}
 	host := apiServer{flags: map[string]string{
-		"etcd-servers": cluster.Members[0].ClientURL + ",https://127.0.0.1:1", "etcd-cafile": file("ca.crt", cluster.Authority.PEM),
+		"etcd-servers": cluster.Members[0].ClientURL + ",https://127.0.0.1:1", "etcd-cafile": file("ca.crt", cluster.Authority.CertPEM),
 		"etcd-certfile": file("client.crt", pair.CertPEM), "etcd-keyfile": file("client.key", pair.KeyPEM),
 	}}
 	ended := make(chan error, 1)

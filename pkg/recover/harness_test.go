@@ -30,6 +30,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -276,8 +277,8 @@ func newPlane(t *testing.T, count int, disks ...string) *plane {
 	t.Cleanup(func() { <-planes })
 	p := &plane{t: t, port: freePort(t)}
 	peer, client, metrics, api := freePort(t), freePort(t), freePort(t), freePort(t)
-	authority := etcdtest.NewAuthority(t, "kubernetes")
-	pair := authority.Issue(etcdtest.Leaf{Names: []string{"kubernetes"}})
+	authority := certs.NewAuthority("kubernetes")
+	pair := authority.Issue(certs.Leaf{Names: []string{"kubernetes"}})
 	shared := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: []byte(t.Name())})
 	subnet := fmt.Sprintf("127.%d.%d.", peer>>8, peer&255)
 	var members []string
@@ -295,7 +296,7 @@ func newPlane(t *testing.T, count int, disks ...string) *plane {
 			Health: url(metrics) + "/health", APIServer: fmt.Sprintf("%s:%d", host, api),
 		}}
 		put(t, n.Kubernetes, map[string]string{
-			"pki/ca.crt": string(authority.PEM), "pki/etcd/ca.key": string(shared), "pki/cert": string(pair.CertPEM), "pki/key": string(pair.KeyPEM),
+			"pki/ca.crt": string(authority.CertPEM), "pki/etcd/ca.key": string(shared), "pki/cert": string(pair.CertPEM), "pki/key": string(pair.KeyPEM),
 			"admin.conf": adminConfig,
 			"manifests/etcd.yaml": manifest(t, etcdPod, "--name="+name, "--data-dir="+n.DataDir, "--client="+n.client, "--peer="+url(peer),
 				"--metrics="+url(metrics), "--cluster="+strings.Join(members, ",")),

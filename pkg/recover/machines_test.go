@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 func registerNode(t *testing.T, client *clientv3.Client, name, label, pods string) {
@@ -79,7 +80,7 @@ func TestMachinesAreKept(t *testing.T) {
 	}
 
 	for _, n := range p.nodes {
-		pair := etcdtest.NewAuthority(t, "kubernetes").Issue(etcdtest.Leaf{CommonName: "system:node:" + n.Member})
+		pair := certs.NewAuthority("kubernetes").Issue(certs.Leaf{CommonName: "system:node:" + n.Member})
 		user := "users: [{name: default-auth, user: {client-certificate-data: " + base64.StdEncoding.EncodeToString(pair.CertPEM) + "}}]"
 		put(t, n.Kubernetes, map[string]string{"kubelet.conf": user})
 		n.lose()

@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // list reads members such as "a=1", "=2" without a name, "c" without an address, and "=4?" for a learner.
@@ -140,7 +141,7 @@ func TestAsk(t *testing.T) {
 	}
 	other := httptest.NewTLSServer(http.NotFoundHandler())
 	defer other.Close()
-	if a := ask(t.Context(), &tls.Config{RootCAs: etcdtest.NewAuthority(t, "etcd").Pool()}, other.URL); a.Reply != PeerStranger {
+	if a := ask(t.Context(), &tls.Config{RootCAs: certs.NewAuthority("etcd").Pool()}, other.URL); a.Reply != PeerStranger {
 		t.Errorf("another CA: %+v", a)
 	}
 }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // files are the files below a folder: path → content.
@@ -139,8 +139,8 @@ func TestSecondManifest(t *testing.T) {
 
 // TestAnswers has an API server that refuses anonymous requests.
 func TestAnswers(t *testing.T) {
-	authority := etcdtest.NewAuthority(t, "kubernetes")
-	pair := authority.Issue(etcdtest.Leaf{Names: []string{"kubernetes"}})
+	authority := certs.NewAuthority("kubernetes")
+	pair := authority.Issue(certs.Leaf{Names: []string{"kubernetes"}})
 	certificate, err := tls.X509KeyPair(pair.CertPEM, pair.KeyPEM)
 	if err != nil {
 		t.Fatal(err)
@@ -165,7 +165,7 @@ func TestAnswers(t *testing.T) {
 		server.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
 		server.StartTLS()
 		n := &Node{Kubernetes: t.TempDir(), APIServer: server.Listener.Addr().String()}
-		put(t, n.Kubernetes, map[string]string{"pki/ca.crt": string(authority.PEM), "admin.conf": adminConfig})
+		put(t, n.Kubernetes, map[string]string{"pki/ca.crt": string(authority.CertPEM), "admin.conf": adminConfig})
 		if err := n.answers(t.Context()); (err == nil) != want {
 			t.Errorf("with status %d for the administrator: %v", toAdmin, err)
 		}

@@ -29,6 +29,7 @@ import (
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -36,11 +37,11 @@ import (
 type disk struct {
 	t         *testing.T
 	root, pki string
-	authority *etcdtest.Authority
+	authority *certs.Authority
 	flags     map[string][]string // by pod
 }
 
-func newDisk(t *testing.T, authority *etcdtest.Authority, name, host string) *disk {
+func newDisk(t *testing.T, authority *certs.Authority, name, host string) *disk {
 	t.Helper()
 	needs.Linux(t, "the paths of a node")
 	d := &disk{t: t, root: t.TempDir(), pki: t.TempDir(), authority: authority}
@@ -54,14 +55,15 @@ func newDisk(t *testing.T, authority *etcdtest.Authority, name, host string) *di
 		apiServerPod:      {"--advertise-address=" + host, "--etcd-certfile=/certs/client.crt", "--etcd-keyfile=/certs/client.key"},
 		controllerPods[0]: {"--root-ca-file=/certs/ca.crt"},
 	}
-	put(t, d.pki, map[string]string{"ca.crt": string(authority.PEM), "etcd/ca.crt": string(authority.PEM), "etcd/ca.key": string(pem.EncodeToMemory(&pem.Block{Type: "KEY", Bytes: authority.PEM}))})
+	ca := string(authority.CertPEM)
+	put(t, d.pki, map[string]string{"ca.crt": ca, "etcd/ca.crt": ca, "etcd/ca.key": string(pem.EncodeToMemory(&pem.Block{Type: "KEY", Bytes: []byte(ca)}))})
 	for _, file := range []string{"etcd/server", "etcd/peer", "client"} {
-		d.issue(file, etcdtest.Leaf{Names: []string{host}})
+		d.issue(file, certs.Leaf{Names: []string{host}})
 	}
 	return d
 }
 
-func (d *disk) issue(file string, leaf etcdtest.Leaf) {
+func (d *disk) issue(file string, leaf certs.Leaf) {
 	pair := d.authority.Issue(leaf)
 	put(d.t, d.pki, map[string]string{file + ".crt": string(pair.CertPEM), file + ".key": string(pair.KeyPEM)})
 }
@@ -122,7 +124,7 @@ func (d *disk) node() *Node {
 }
 
 func TestLayouts(t *testing.T) {
-	authority := etcdtest.NewAuthority(t, "etcd")
+	authority := certs.NewAuthority("etcd")
 	for listens, want := range map[string]string{
 		"http://127.0.0.1:2381": "http://127.0.0.1:2381", "http://0.0.0.0:2381": "http://127.0.0.1:2381", "http://[::1]:2381": "http://[::1]:2381",
 		"http://10.0.0.1:2381": "http://10.0.0.1:2381", "https://10.0.0.1:2382,http://10.0.0.1:2381": "http://10.0.0.1:2381",
@@ -155,9 +157,9 @@ func TestLayouts(t *testing.T) {
 }
 
 func TestAPIServerWithAnotherCA(t *testing.T) {
-	d, pair := newDisk(t, etcdtest.NewAuthority(t, "kubernetes"), "node0", "127.0.0.1"), etcdtest.NewAuthority(t, "company").Issue(etcdtest.Leaf{Names: []string{"kubernetes"}})
+	d, pair := newDisk(t, certs.NewAuthority("kubernetes"), "node0", "127.0.0.1"), certs.NewAuthority("company").Issue(certs.Leaf{Names: []string{"kubernetes"}})
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair.TLS(t)}}
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair.TLS()}}
 	server.StartTLS()
 	defer server.Close()
 	d.set(apiServerPod, fmt.Sprint("--secure-port=", server.Listener.Addr().(*net.TCPAddr).Port))
@@ -172,7 +174,7 @@ func TestAPIServerWithAnotherCA(t *testing.T) {
 }
 
 func TestObstacles(t *testing.T) {
-	authority := etcdtest.NewAuthority(t, "etcd")
+	authority := certs.NewAuthority("etcd")
 	encryption := func(text string) func(*disk) {
 		return func(d *disk) {
 			put(t, d.pki, map[string]string{"keys.yaml": text})
@@ -189,11 +191,11 @@ func TestObstacles(t *testing.T) {
 		"not forced":           {change: func(d *disk) { d.set(etcdPod, "--force-new-cluster=false") }},
 		"the older kind":       {change: encryption(strings.Replace(registrytest.EncryptionConfig, "EncryptionConfiguration", "EncryptionConfig", 1))},
 		"forced":               {func(d *disk) { d.set(etcdPod, "--force-new-cluster") }, ForcedCluster, "delete that setting from"},
-		"an expired peer":      {func(d *disk) { d.issue("etcd/peer", etcdtest.Expired("peer")) }, BadCertificate, "kubeadm certs renew all --cert-dir /"},
-		"an expired client":    {func(d *disk) { d.issue("client", etcdtest.Expired("client")) }, BadCertificate, "client.crt (20"},
-		"expired, no CA's key": {func(d *disk) { d.issue("client", etcdtest.Expired("client")); d.remove("etcd/ca.key") }, BadCertificate, "external CA"},
+		"an expired peer":      {func(d *disk) { d.issue("etcd/peer", certs.Expired("peer")) }, BadCertificate, "kubeadm certs renew all --cert-dir /"},
+		"an expired client":    {func(d *disk) { d.issue("client", certs.Expired("client")) }, BadCertificate, "client.crt (20"},
+		"expired, no CA's key": {func(d *disk) { d.issue("client", certs.Expired("client")); d.remove("etcd/ca.key") }, BadCertificate, "external CA"},
 		"an expired scheduler": {func(d *disk) {
-			pair := authority.Issue(etcdtest.Expired("scheduler"))
+			pair := authority.Issue(certs.Expired("scheduler"))
 			put(t, d.pki, map[string]string{"scheduler.conf": fmt.Sprintf(
 				"{current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}], clusters: [{name: c, cluster: {server: 'https://127.0.0.1:1'}}], "+
 					"users: [{name: u, user: {client-certificate-data: %s, client-key-data: %s}}]}",
@@ -207,12 +209,12 @@ func TestObstacles(t *testing.T) {
 			d.set(apiServerPod, "--service-account-signing-key-file=/certs/sa.key")
 		}, BadCertificate, "sa.key: the file is empty"},
 		"a damaged CA beside a good one": {func(d *disk) {
-			put(t, d.pki, map[string]string{"clients.crt": string(authority.PEM) + "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"})
+			put(t, d.pki, map[string]string{"clients.crt": string(authority.CertPEM) + "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"})
 			d.set(apiServerPod, "--client-ca-file=/certs/clients.crt")
 		}, BadCertificate, "clients.crt"},
 		"no CA of Kubernetes": {func(d *disk) { d.remove("ca.crt") }, BadCertificate, "ca.crt is missing"},
 		"a wrong clock": {func(d *disk) {
-			d.issue("etcd/server", etcdtest.Leaf{NotBefore: time.Now().Add(time.Hour), NotAfter: time.Now().Add(2 * time.Hour)})
+			d.issue("etcd/server", certs.Leaf{NotBefore: time.Now().Add(time.Hour), NotAfter: time.Now().Add(2 * time.Hour)})
 		}, BadCertificate, "clock"},
 		"nothing to prove itself": {func(d *disk) { d.remove("etcd/ca.key"); d.set(etcdPod, "--peer-cert-file=") }, BadCertificate, "--peer-cert-file"},
 		"an address that is gone": {func(d *disk) { d.set(etcdPod, "--listen-peer-urls=https://192.0.2.7:2380") }, nodecheck.AddressKind, "192.0.2.7, which this node doesn't have"},
@@ -220,14 +222,14 @@ func TestObstacles(t *testing.T) {
 		"data beside the volume":  {func(d *disk) { d.set(etcdPod, "--data-dir=/var/lib/etcd-from-backup") }, nodecheck.VolumeKind, "not on a hostPath volume"},
 		"data below the volume":   {change: func(d *disk) { d.set(etcdPod, "--data-dir=/var/lib/etcd/restored/") }},
 		"another node's certificate": {func(d *disk) {
-			d.issue("etcd/server", etcdtest.Leaf{Names: []string{"192.0.2.7"}})
+			d.issue("etcd/server", certs.Leaf{Names: []string{"192.0.2.7"}})
 			d.set(apiServerPod, "--etcd-servers=https://127.0.0.1:2379")
 		}, BadCertificate, "server.crt is not for the address 127.0.0.1"},
 		"a client of another CA": {func(d *disk) {
-			d.authority = etcdtest.NewAuthority(t, "other")
-			d.issue("client", etcdtest.Leaf{})
+			d.authority = certs.NewAuthority("other")
+			d.issue("client", certs.Leaf{})
 		}, BadCertificate, "kubeadm init phase certs apiserver-etcd-client"},
-		"a peer certificate that no peer sees": {change: func(d *disk) { d.issue("etcd/peer", etcdtest.Leaf{Names: []string{"192.0.2.7"}}) }},
+		"a peer certificate that no peer sees": {change: func(d *disk) { d.issue("etcd/peer", certs.Leaf{Names: []string{"192.0.2.7"}}) }},
 		"an unknown config":                    {encryption("kind: Other"), UnknownKeys, "keys.yaml"},
 	} {
 		d := newDisk(t, authority, "node0", "127.0.0.1")
@@ -290,7 +292,7 @@ func meet(t *testing.T, disks []*disk, count int, limit time.Duration) (found []
 
 func TestMeet(t *testing.T) {
 	t.Parallel()
-	authority := etcdtest.NewAuthority(t, "etcd")
+	authority := certs.NewAuthority("etcd")
 	var disks []*disk
 	for i := range 3 {
 		disks = append(disks, newDisk(t, authority, fmt.Sprint("node", i), fmt.Sprint("127.0.9.", i+2)))
@@ -306,11 +308,11 @@ func TestMeet(t *testing.T) {
 	if found := meet(t, disks[:2], 1, time.Second); !slices.Equal(found, []string{"node1 port"}) {
 		t.Errorf("node1 doesn't listen: %q", found)
 	}
-	disks[2].issue("etcd/peer", etcdtest.Leaf{Names: []string{"127.0.9.3"}})
+	disks[2].issue("etcd/peer", certs.Leaf{Names: []string{"127.0.9.3"}})
 	if found := meet(t, []*disk{disks[2], disks[1]}, 1, time.Second); !slices.Contains(found, "node2 certificate") {
 		t.Errorf("node2 has the certificate of node1: %q", found)
 	}
-	stranger := newDisk(t, etcdtest.NewAuthority(t, "other"), "node1", "127.0.9.3")
+	stranger := newDisk(t, certs.NewAuthority("other"), "node1", "127.0.9.3")
 	if found := meet(t, []*disk{disks[0], stranger}, 2, 5*time.Second); !slices.Equal(found, []string{"node0 certificate", "node1 certificate"}) {
 		t.Errorf("node1 has another CA: %q", found)
 	}
@@ -335,7 +337,7 @@ func TestRejectedIsNotClosed(t *testing.T) {
 func TestCheckSurvivor(t *testing.T) {
 	t.Parallel()
 	const secret = "/registry/secrets/default/password"
-	server, n := etcdtest.StartServer(t), newDisk(t, etcdtest.NewAuthority(t, "etcd"), "node0", "127.0.0.1").node()
+	server, n := etcdtest.StartServer(t), newDisk(t, certs.NewAuthority("etcd"), "node0", "127.0.0.1").node()
 	n.DataDir, n.Health = server.Etcd.Config().Dir, ""
 	check := func(key, value string, o Options) error {
 		server.Put(t, key, value)
@@ -345,7 +347,7 @@ func TestCheckSurvivor(t *testing.T) {
 	if err := check(secret, "{}", Options{}); err != nil {
 		t.Error(err)
 	}
-	small := newDisk(t, etcdtest.NewAuthority(t, "etcd"), "node0", "127.0.0.1")
+	small := newDisk(t, certs.NewAuthority("etcd"), "node0", "127.0.0.1")
 	small.set(etcdPod, "--quota-backend-bytes=1000")
 	full := small.node()
 	full.DataDir, full.Health = n.DataDir, ""
@@ -372,7 +374,7 @@ func TestMeetOnAPortInUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	n := newDisk(t, etcdtest.NewAuthority(t, "etcd"), "node0", "127.0.0.1").node()
+	n := newDisk(t, certs.NewAuthority("etcd"), "node0", "127.0.0.1").node()
 	if found := n.Meet(t.Context(), nil, listener.Addr().(*net.TCPAddr).Port); len(found) != 1 || found[0].Kind != BusyPort {
 		t.Errorf("got %+v", found)
 	}
@@ -380,7 +382,7 @@ func TestMeetOnAPortInUse(t *testing.T) {
 
 // A caller that trusts the node, but has a certificate from another CA, gets no snapshot.
 func TestStrangerGetsNoSnapshot(t *testing.T) {
-	own, err := newDisk(t, etcdtest.NewAuthority(t, "etcd"), "node0", "127.0.0.1").node().trust()
+	own, err := newDisk(t, certs.NewAuthority("etcd"), "node0", "127.0.0.1").node().trust()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -392,7 +394,7 @@ func TestStrangerGetsNoSnapshot(t *testing.T) {
 	put(t, dir, map[string]string{"snapshot.db": "the data"})
 	stop := newPeers(own, port).serve(listener, filepath.Join(dir, "snapshot.db"), nil)
 	defer stop() //nolint:errcheck // the test is over
-	foreign := etcdtest.NewAuthority(t, "other").Issue(etcdtest.Leaf{}).TLS(t)
+	foreign := certs.NewAuthority("other").Issue(certs.Leaf{}).TLS()
 	for name, certificates := range map[string][]tls.Certificate{"member": own.member.Certificates, "stranger": {foreign}, "anonymous": nil} {
 		caller := trust{member: &tls.Config{RootCAs: own.member.RootCAs, Certificates: certificates}}
 		err := newPeers(caller, port).fetch(t.Context(), restore.Target{PeerURLs: []string{"https://127.0.0.1:2380"}}, filepath.Join(dir, name))
@@ -422,7 +424,7 @@ func TestNeedsAndLoss(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := newDisk(t, etcdtest.NewAuthority(t, "etcd"), "node0", "10.0.0.1")
+	d := newDisk(t, certs.NewAuthority("etcd"), "node0", "10.0.0.1")
 	n := d.node()
 	put(t, n.DataDir, map[string]string{"member/snap/db": string(now)})
 

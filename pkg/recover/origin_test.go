@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 func TestBackupWithoutACA(t *testing.T) {
@@ -38,7 +39,7 @@ func TestOtherOrigin(t *testing.T) {
 	token := base64.RawURLEncoding.EncodeToString([]byte(`{"kid":"signer"}`)) + ".claims.signature"
 	for key, object := range map[string]runtime.Object{
 		"configmaps/kube-system/kubeadm-config":   &corev1.ConfigMap{Data: map[string]string{"ClusterConfiguration": "kubernetesVersion: v1.33.4"}},
-		"configmaps/kube-system/kube-root-ca.crt": &corev1.ConfigMap{Data: map[string]string{"ca.crt": string(etcdtest.NewAuthority(t, "old").PEM)}},
+		"configmaps/kube-system/kube-root-ca.crt": &corev1.ConfigMap{Data: map[string]string{"ca.crt": string(certs.NewAuthority("old").CertPEM)}},
 		"secrets/shop/token":                      &corev1.Secret{Type: corev1.SecretTypeServiceAccountToken, Data: map[string][]byte{"token": []byte(token)}},
 		"minions/worker":                          &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker"}, Status: corev1.NodeStatus{NodeInfo: corev1.NodeSystemInfo{KubeletVersion: "v1.34.3"}}},
 	} {
@@ -58,7 +59,7 @@ func TestOtherOrigin(t *testing.T) {
 	n := &Node{Member: "node0", DataDir: t.TempDir(), Kubernetes: t.TempDir()}
 	put(t, n.DataDir, map[string]string{"recover/snapshot.db": string(data), "member/snap/db": string(data)})
 	put(t, n.Kubernetes, map[string]string{
-		"pki/ca.crt":                    string(etcdtest.NewAuthority(t, "new").PEM),
+		"pki/ca.crt":                    string(certs.NewAuthority("new").CertPEM),
 		"manifests/kube-apiserver.yaml": "kind: Pod\nspec: {containers: [{command: [kube-apiserver], image: 'kube-apiserver:v1.34.3'}]}",
 	})
 

@@ -8,12 +8,13 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // A node makes the snapshot that it has fetched its database, and gets the same data as the node that keeps it.
 func TestPrepareUsesUpItsCopy(t *testing.T) {
 	t.Parallel()
-	server, authority := etcdtest.StartServer(t), etcdtest.NewAuthority(t, "etcd")
+	server, authority := etcdtest.StartServer(t), certs.NewAuthority("etcd")
 	server.Put(t, namespaceKeys+"default", "{}")
 	file, err := snapshot.Open(t.Context(), server.Save(t))
 	if err != nil {

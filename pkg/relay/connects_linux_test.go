@@ -4,12 +4,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // TestHandshakeTime: the time that a process waits after the handshake is not a part of the round trip.
 func TestHandshakeTime(t *testing.T) {
-	conn, took, err := connect(t.Context(), startMember(t, etcdtest.Leaf{}, echo).address)
+	conn, took, err := connect(t.Context(), startMember(t, certs.Leaf{}, echo).address)
 	if err != nil {
 		t.Fatal(err)
 	}

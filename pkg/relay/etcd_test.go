@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // through returns a client that reaches a real etcd member through a real relay.
@@ -109,7 +110,7 @@ func TestRefusedCertificateReachesTheCaller(t *testing.T) {
 	c := etcdtest.Start(t, 1, etcdtest.Options{})
 	s := startRelay(t, func(s *Server) {
 		beside(c)(s)
-		s.TLS.Certificates = etcdtest.NewAuthority(t, "other").ClientTLS(etcdtest.Leaf{}).Certificates
+		s.TLS.Certificates = certs.NewAuthority("other").ClientTLS(certs.Leaf{}).Certificates
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // options returns the options of a relay on m's node.
@@ -31,8 +32,8 @@ func (k *kube) options(t *testing.T, m *member) Options {
 
 func startWith(t *testing.T) (*kube, *member, Options) {
 	t.Helper()
-	m := startMember(t, etcdtest.Leaf{}, echo)
-	k := startKube(t, m.authority.ClientTLS(etcdtest.Leaf{}))
+	m := startMember(t, certs.Leaf{}, echo)
+	k := startKube(t, m.authority.ClientTLS(certs.Leaf{}))
 	return k, m, k.options(t, m)
 }
 

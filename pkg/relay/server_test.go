@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // site is a running relay with the caller that it was started for.
@@ -55,15 +56,15 @@ func (s *site) dial(ctx context.Context) (net.Conn, error) {
 // member is a TLS server in the place of an etcd member.
 type member struct {
 	address   string
-	authority *etcdtest.Authority
+	authority *certs.Authority
 }
 
 // startMember starts a TLS server that requires a client certificate and supports h2.
-func startMember(t *testing.T, leaf etcdtest.Leaf, serve func(net.Conn)) *member {
+func startMember(t *testing.T, leaf certs.Leaf, serve func(net.Conn)) *member {
 	t.Helper()
-	m := &member{authority: etcdtest.NewAuthority(t, "members")}
+	m := &member{authority: certs.NewAuthority("members")}
 	listener, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{
-		Certificates: []tls.Certificate{m.authority.Issue(leaf).TLS(t)},
+		Certificates: []tls.Certificate{m.authority.Issue(leaf).TLS()},
 		ClientCAs:    m.authority.Pool(), ClientAuth: tls.RequireAndVerifyClientCert,
 		NextProtos: []string{HTTP2, HTTP1},
 	})
@@ -95,7 +96,7 @@ func startMember(t *testing.T, leaf etcdtest.Leaf, serve func(net.Conn)) *member
 // beside configures a relay for m.
 func (m *member) beside(s *Server) {
 	s.Members = []string{m.address}
-	s.TLS = m.authority.ClientTLS(etcdtest.Leaf{CommonName: "node"})
+	s.TLS = m.authority.ClientTLS(certs.Leaf{CommonName: "node"})
 }
 
 func echo(conn net.Conn) { _, _ = io.Copy(conn, conn) }
@@ -122,7 +123,7 @@ func wantEcho(t *testing.T, conn net.Conn, text string) {
 }
 
 func TestStream(t *testing.T) {
-	m := startMember(t, etcdtest.Leaf{}, echo)
+	m := startMember(t, certs.Leaf{}, echo)
 	s := startRelay(t, m.beside)
 	for _, alpn := range []string{HTTP2, HTTP1} {
 		conn := s.open(t, Stream{Member: m.address, ALPN: alpn})
@@ -134,7 +135,7 @@ func TestStream(t *testing.T) {
 
 // The member gets the ALPN that the caller asked for.
 func TestStreamNamesTheALPN(t *testing.T) {
-	m := startMember(t, etcdtest.Leaf{}, func(conn net.Conn) {
+	m := startMember(t, certs.Leaf{}, func(conn net.Conn) {
 		_ = conn.(*tls.Conn).Handshake()
 		_, _ = io.WriteString(conn, conn.(*tls.Conn).ConnectionState().NegotiatedProtocol)
 	})
@@ -149,7 +150,7 @@ func TestStreamNamesTheALPN(t *testing.T) {
 
 // The caller can distinguish a broken stream from one that ended.
 func TestStreamEnds(t *testing.T) {
-	m := startMember(t, etcdtest.Leaf{}, func(conn net.Conn) {
+	m := startMember(t, certs.Leaf{}, func(conn net.Conn) {
 		_, _ = io.WriteString(conn, "half of it")
 		_, _ = conn.Read(make([]byte, 1))
 		_ = conn.(*tls.Conn).NetConn().(*net.TCPConn).SetLinger(0) // a reset
@@ -168,8 +169,8 @@ func TestStreamEnds(t *testing.T) {
 }
 
 func TestMemberErrors(t *testing.T) {
-	m := startMember(t, etcdtest.Leaf{}, echo)
-	stranger := etcdtest.NewAuthority(t, "stranger")
+	m := startMember(t, certs.Leaf{}, echo)
+	stranger := certs.NewAuthority("stranger")
 	free := etcdtest.FreeAddr(t)
 	for _, test := range []struct {
 		name   string
@@ -184,7 +185,7 @@ func TestMemberErrors(t *testing.T) {
 		{"another name", Stream{Member: m.address, ALPN: HTTP2, ServerName: "example.com"}, nil, ErrMember, "example.com"},
 		{"another authority", Stream{Member: m.address, ALPN: HTTP2}, func(s *Server) { s.TLS.RootCAs = stranger.Pool() }, ErrMember, "unknown authority"},
 		{"a certificate that the member refuses", Stream{Member: m.address, ALPN: HTTP2},
-			func(s *Server) { s.TLS.Certificates = stranger.ClientTLS(etcdtest.Leaf{}).Certificates }, ErrMember, "remote error"},
+			func(s *Server) { s.TLS.Certificates = stranger.ClientTLS(certs.Leaf{}).Certificates }, ErrMember, "remote error"},
 		{"no certificate", Stream{Member: m.address, ALPN: HTTP2}, func(s *Server) { s.TLS.Certificates = nil }, ErrMember, "certificate required"},
 	} {
 		s := startRelay(t, func(s *Server) {
@@ -207,7 +208,7 @@ func TestMemberErrors(t *testing.T) {
 // Clients without the caller's key get no data and can't open connections.
 func TestStrangersAreRefused(t *testing.T) {
 	reached := make(chan struct{}, 1)
-	m := startMember(t, etcdtest.Leaf{}, func(net.Conn) { reached <- struct{}{} })
+	m := startMember(t, certs.Leaf{}, func(net.Conn) { reached <- struct{}{} })
 	s := startRelay(t, m.beside)
 
 	other := s.Caller
@@ -247,7 +248,7 @@ func TestStrangersAreRefused(t *testing.T) {
 }
 
 func TestForeignRelayIsRefused(t *testing.T) {
-	m := startMember(t, etcdtest.Leaf{}, echo)
+	m := startMember(t, certs.Leaf{}, echo)
 	s := startRelay(t, m.beside)
 	s.Relay = newKey(t).Pin()
 	if _, err := s.DialContext(t.Context(), Stream{Member: m.address, ALPN: HTTP2}); !errors.Is(err, ErrForeign) {
@@ -260,7 +261,7 @@ func TestForeignRelayIsRefused(t *testing.T) {
 }
 
 func TestConnects(t *testing.T) {
-	m := startMember(t, etcdtest.Leaf{}, echo)
+	m := startMember(t, certs.Leaf{}, echo)
 	free := etcdtest.FreeAddr(t)
 	s := startRelay(t, func(s *Server) { s.Peers = []string{m.address, free} })
 	got, err := s.Connects(t.Context(), m.address, 30)
@@ -285,7 +286,7 @@ func TestConnects(t *testing.T) {
 
 // The context applies while connecting, not afterwards.
 func TestDialContext(t *testing.T) {
-	m := startMember(t, etcdtest.Leaf{}, echo)
+	m := startMember(t, certs.Leaf{}, echo)
 	s := startRelay(t, m.beside)
 	ctx, cancel := context.WithCancel(t.Context())
 	conn, err := s.DialContext(ctx, Stream{Member: m.address, ALPN: HTTP2})
@@ -307,7 +308,7 @@ func TestDialContext(t *testing.T) {
 
 func TestRelayEndsWhenNobodyNeedsIt(t *testing.T) {
 	t.Parallel()
-	m := startMember(t, etcdtest.Leaf{}, echo)
+	m := startMember(t, certs.Leaf{}, echo)
 	wantEnd := func(name string, s *site) {
 		t.Helper()
 		select {
@@ -365,7 +366,7 @@ func TestStrangersDontCountAsActivity(t *testing.T) {
 // The caller receives both certificates, so that it can warn before they expire.
 func TestOnCertificates(t *testing.T) {
 	ends := time.Now().Add(9 * 24 * time.Hour).UTC().Truncate(time.Second)
-	m := startMember(t, etcdtest.Leaf{CommonName: "etcd", NotAfter: ends}, echo)
+	m := startMember(t, certs.Leaf{CommonName: "etcd", NotAfter: ends}, echo)
 	s := startRelay(t, m.beside)
 	var member, client *x509.Certificate
 	s.OnCertificates = func(m, c *x509.Certificate) { member, client = m, c }
@@ -380,7 +381,7 @@ func TestOnCertificates(t *testing.T) {
 
 // Only a relay for an etcd without pods opens other addresses, or streams without its own TLS.
 func TestAnywhere(t *testing.T) {
-	m := startMember(t, etcdtest.Leaf{}, echo)
+	m := startMember(t, certs.Leaf{}, echo)
 	plain, secured := Stream{Member: m.address, ALPN: Plain}, Stream{Member: m.address, ALPN: HTTP2}
 	if _, err := startRelay(t, m.beside).DialContext(t.Context(), plain); !errors.Is(err, ErrTarget) {
 		t.Errorf("a plain stream through the usual relay: %v", err)
@@ -391,7 +392,7 @@ func TestAnywhere(t *testing.T) {
 	if _, err := bare.DialContext(t.Context(), secured); !errors.Is(err, ErrTarget) {
 		t.Errorf("TLS without a certificate: %v", err)
 	}
-	own := m.authority.ClientTLS(etcdtest.Leaf{CommonName: "user"})
+	own := m.authority.ClientTLS(certs.Leaf{CommonName: "user"})
 	own.ServerName = "127.0.0.1"
 	wantEcho(t, tls.Client(bare.open(t, plain), own), "b")
 }

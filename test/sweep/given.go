@@ -25,6 +25,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // Accident changes ConfigMap settings from green to red, and deletes ConfigMap lost. That was between 2 and 3 minutes ago.
@@ -249,9 +250,9 @@ func Learner(w *World) { w.AddMember(w.Etcd.AddLearner()) }
 // ExpiredCertificate gives node a certificates, of which etcd's own has expired.
 func ExpiredCertificate(w *World) {
 	const pki = "node/etc/kubernetes/pki/etcd/"
-	authority := etcdtest.NewAuthority(w.T, "etcd")
-	pair := authority.Issue(etcdtest.Expired("a"))
-	w.Write(pki+"ca.crt", authority.PEM)
+	authority := certs.NewAuthority("etcd")
+	pair := authority.Issue(certs.Expired("a"))
+	w.Write(pki+"ca.crt", authority.CertPEM)
 	w.Write(pki+"server.crt", pair.CertPEM)
 	w.Write(pki+"server.key", pair.KeyPEM)
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/process"
 )
 
@@ -51,9 +52,9 @@ func must(t *testing.T, err error) {
 }
 
 func start(t *testing.T, programs string, rtt time.Duration) *world {
-	dir, ca := t.TempDir(), etcdtest.NewAuthority(t, "etcd")
-	w, pair := &world{t: t, programs: programs, kubeconfig: dir + "/kubeconfig"}, ca.Issue(etcdtest.Leaf{CommonName: "etcd"})
-	for name, content := range map[string][]byte{"ca.crt": ca.PEM, "server.crt": pair.CertPEM, "server.key": pair.KeyPEM} {
+	dir, ca := t.TempDir(), certs.NewAuthority("etcd")
+	w, pair := &world{t: t, programs: programs, kubeconfig: dir + "/kubeconfig"}, ca.Issue(certs.Leaf{CommonName: "etcd"})
+	for name, content := range map[string][]byte{"ca.crt": ca.CertPEM, "server.crt": pair.CertPEM, "server.key": pair.KeyPEM} {
 		must(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	}
 	var peers, initial, ready []string

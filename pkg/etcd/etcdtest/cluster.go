@@ -24,6 +24,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // startWait is the timeout for everything that waits for etcd. It can be long, because only failing
@@ -32,17 +33,17 @@ const startWait = 60 * time.Second
 
 // Options describe the cluster to start. By default, clients use mutual TLS.
 type Options struct {
-	Plain  bool  // no TLS
-	Quota  int64 // quota-backend-bytes
-	Server Leaf  // for the members' certificates
+	Plain  bool       // no TLS
+	Quota  int64      // quota-backend-bytes
+	Server certs.Leaf // for the members' certificates
 	// Configure may change a member's configuration before its first start. It is optional.
 	Configure func(config *embed.Config)
 }
 
 // Cluster is a running etcd cluster.
 type Cluster struct {
-	Authority *Authority // nil with Options.Plain
-	Members   []*Member  // their names are a, b, c …
+	Authority *certs.Authority // nil with Options.Plain
+	Members   []*Member        // their names are a, b, c …
 
 	t       testing.TB
 	options Options
@@ -55,7 +56,7 @@ func Start(t testing.TB, n int, options Options) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, options: options, dir: t.TempDir(), token: fmt.Sprintf("etcdtest-%d", rand.Uint64())}
 	if !options.Plain {
-		c.Authority = NewAuthority(t, "etcdtest")
+		c.Authority = certs.NewAuthority("etcdtest")
 	}
 	for i := range n {
 		c.Members = append(c.Members, c.newMember(string(rune('a'+i)), embed.ClusterStateFlagNew))
@@ -81,7 +82,7 @@ func (c *Cluster) TLS() *tls.Config {
 	if c.Authority == nil {
 		return nil
 	}
-	return c.Authority.ClientTLS(Leaf{CommonName: "etcdtest-client"})
+	return c.Authority.ClientTLS(certs.Leaf{CommonName: "etcdtest-client"})
 }
 
 // ClientOptions returns the options for etcd.Open.
@@ -327,4 +328,11 @@ func Put(t testing.TB, client *clientv3.Client, key, value string) {
 	defer cancel()
 	_, err := client.Put(ctx, key, value)
 	must(t, "put "+key, err)
+}
+
+func must(t testing.TB, what string, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatalf("etcdtest: %s: %v", what, err)
+	}
 }

@@ -184,7 +184,7 @@ func (c *Cluster) serverTLS(name string) transport.TLSInfo {
 	return transport.TLSInfo{
 		CertFile:       c.write(name+".crt", pair.CertPEM),
 		KeyFile:        c.write(name+".key", pair.KeyPEM),
-		TrustedCAFile:  c.write(name+"-ca.crt", c.Authority.PEM), // not shared: another member may be reading its own
+		TrustedCAFile:  c.write(name+"-ca.crt", c.Authority.CertPEM), // not shared: another member may be reading its own
 		ClientCertAuth: true,
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 func TestServerThatStartedEmpty(t *testing.T) {
@@ -37,8 +38,8 @@ func TestServerThatStartedEmpty(t *testing.T) {
 		"it was long ago":   {"k3s", "k3s", 2 * month, month, "other", false},
 		"it was on purpose": {"k3s", "k3s", month, time.Minute, health.AcceptedNew, false},
 	} {
-		authority := etcdtest.NewAuthority(t, fmt.Sprint(test.issuer, "-server-ca@", time.Now().Add(-test.ca).Unix()))
-		system, root := &corev1.Namespace{}, &corev1.ConfigMap{Data: map[string]string{"ca.crt": string(authority.PEM)}}
+		authority := certs.NewAuthority(fmt.Sprint(test.issuer, "-server-ca@", time.Now().Add(-test.ca).Unix()))
+		system, root := &corev1.Namespace{}, &corev1.ConfigMap{Data: map[string]string{"ca.crt": string(authority.CertPEM)}}
 		system.CreationTimestamp, system.Annotations = metav1.NewTime(time.Now().Add(-test.objects)), map[string]string{test.annotation: "true"}
 		etcdtest.Put(t, sources[0].Client.Raw(), "/registry/namespaces/kube-system", string(registrytest.Stored(t, system)))
 		etcdtest.Put(t, sources[0].Client.Raw(), "/registry/configmaps/kube-system/"+rootCAName, string(registrytest.Stored(t, root)))

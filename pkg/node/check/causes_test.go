@@ -16,8 +16,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 func words(fix advice.Action) string {
@@ -47,8 +47,8 @@ func parsed(t *testing.T, text []byte) []*x509.Certificate {
 
 // Each change is named alone, and in any pair the result doesn't depend on the order in which the faults were found.
 func TestEachCauseIsNamed(t *testing.T) {
-	now, ca, other := time.Now(), etcdtest.NewAuthority(t, "ca"), parsed(t, etcdtest.NewAuthority(t, "other").PEM)
-	leaf := ca.Issue(etcdtest.Leaf{CommonName: "a", Names: []string{"10.0.0.1"}, NotAfter: now.Add(time.Hour)}).CertPEM
+	now, ca, other := time.Now(), certs.NewAuthority("ca"), parsed(t, certs.NewAuthority("other").CertPEM)
+	leaf := ca.Issue(certs.Leaf{CommonName: "a", Names: []string{"10.0.0.1"}, NotAfter: now.Add(time.Hour)}).CertPEM
 	well := func() *State {
 		own := []string{"https://10.0.0.1:2380"}
 		members := []etcd.Member{{ID: 1, Name: "a", PeerURLs: own}, {ID: 2, Name: "b", PeerURLs: []string{"https://10.0.0.2:2380"}}}
@@ -56,7 +56,7 @@ func TestEachCauseIsNamed(t *testing.T) {
 		s.Distro, s.MemberName = "kubeadm", "a"
 		s.Pods = []discover.Pod{{PeerURLs: own, Settings: discover.Settings{"listen-peer-urls": {Value: "https://0.0.0.0:2380"}}}}
 		s.Certificates = []Certificate{{Role: Peer, File: "peer.crt", Chain: parsed(t, leaf), Calls: true}}
-		s.Trusts = []Trust{{FileFlag: FileFlag{Name: "peer-trusted-ca-file", File: "ca.crt"}, Checks: Peer, CAs: parsed(t, ca.PEM)}}
+		s.Trusts = []Trust{{FileFlag: FileFlag{Name: "peer-trusted-ca-file", File: "ca.crt"}, Checks: Peer, CAs: parsed(t, ca.CertPEM)}}
 		return s
 	}
 	set := func(flag, value string) func(*State) {
@@ -95,7 +95,7 @@ func TestEachCauseIsNamed(t *testing.T) {
 		"not for clients":                   usage(x509.ExtKeyUsageServerAuth),
 		"the CA ca.crt can't be loaded":     func(s *State) { s.Trusts[0].Err = fs.ErrNotExist },
 		"the CA ca.crt is not the one":      func(s *State) { s.Trusts[0].CAs, s.Trusts[0].OtherKey = other, true },
-		"the CA ca.crt expired":             func(s *State) { s.Trusts[0].CAs = parsed(t, ca.PEM); s.Trusts[0].CAs[0].NotAfter = now },
+		"the CA ca.crt expired":             func(s *State) { s.Trusts[0].CAs = parsed(t, ca.CertPEM); s.Trusts[0].CAs[0].NotAfter = now },
 		"but etcd's CA is ca.crt":           func(s *State) { s.Trusts = append(s.Trusts, Trust{Checks: Peer, CAs: other}) },
 		"a copy of that on 10.0.0.2":        func(s *State) { s.Run.Member = 2 },
 		"write-ahead log is gone":           func(s *State) { s.Data.Written = time.Time{} },
@@ -140,17 +140,17 @@ func TestEachCauseIsNamed(t *testing.T) {
 
 // The API server's CA file may even be the one that has signed the wrong certificate.
 func TestAWrongFlagOfTheAPIServerHidesNoPeerCertificate(t *testing.T) {
-	right, wrong := etcdtest.NewAuthority(t, "etcd"), etcdtest.NewAuthority(t, "kubernetes")
-	s, cas := &State{}, parsed(t, right.PEM)
+	right, wrong := certs.NewAuthority("etcd"), certs.NewAuthority("kubernetes")
+	s, cas := &State{}, parsed(t, right.CertPEM)
 	s.Distro = "kubeadm"
 	s.Certificates = []Certificate{
-		{Role: Server, File: "server.crt", Chain: parsed(t, right.Issue(etcdtest.Leaf{CommonName: "a"}).CertPEM), Authority: parsed(t, wrong.PEM)},
-		{Role: Peer, File: "peer.crt", Chain: parsed(t, wrong.Issue(etcdtest.Leaf{CommonName: "a"}).CertPEM), Authority: cas},
+		{Role: Server, File: "server.crt", Chain: parsed(t, right.Issue(certs.Leaf{CommonName: "a"}).CertPEM), Authority: parsed(t, wrong.CertPEM)},
+		{Role: Peer, File: "peer.crt", Chain: parsed(t, wrong.Issue(certs.Leaf{CommonName: "a"}).CertPEM), Authority: cas},
 	}
 	s.Trusts = []Trust{
 		{FileFlag: FileFlag{Name: "trusted-ca-file", File: "etcd/ca.crt"}, Checks: APIClient, CAs: cas},
 		{FileFlag: FileFlag{Name: "peer-trusted-ca-file", File: "etcd/ca.crt"}, Checks: Peer, CAs: cas},
-		{FileFlag: FileFlag{Name: "etcd-cafile", File: "ca.crt"}, Checks: Server, CAs: parsed(t, wrong.PEM)},
+		{FileFlag: FileFlag{Name: "etcd-cafile", File: "ca.crt"}, Checks: Server, CAs: parsed(t, wrong.CertPEM)},
 	}
 	got := causesOf(s.certificateFaults(time.Now()))
 	if len(got) != 2 || !strings.HasPrefix(got[0], "--etcd-cafile") || !strings.Contains(got[1], "peer.crt is not signed") {
@@ -159,20 +159,20 @@ func TestAWrongFlagOfTheAPIServerHidesNoPeerCertificate(t *testing.T) {
 }
 
 func TestAWrongCAHidesOnlyTheCertificateThatItChecks(t *testing.T) {
-	right, wrong := etcdtest.NewAuthority(t, "etcd-ca"), etcdtest.NewAuthority(t, "other")
+	right, wrong := certs.NewAuthority("etcd-ca"), certs.NewAuthority("other")
 	flags := map[Role]string{Server: "etcd-cafile", Peer: "peer-trusted-ca-file", APIClient: "trusted-ca-file"}
 	for unchecked := range flags {
 		for foreign := range flags {
 			s := &State{}
 			for role, flag := range flags {
-				trust, issuer := Trust{FileFlag: FileFlag{Name: flag, File: flag + ".crt"}, Checks: role, CAs: parsed(t, right.PEM)}, right
+				trust, issuer := Trust{FileFlag: FileFlag{Name: flag, File: flag + ".crt"}, Checks: role, CAs: parsed(t, right.CertPEM)}, right
 				if role == unchecked {
 					trust.Err = errors.New("it is gone")
 				}
 				if role == foreign {
 					issuer = wrong
 				}
-				chain := parsed(t, issuer.Issue(etcdtest.Leaf{CommonName: "a"}).CertPEM)
+				chain := parsed(t, issuer.Issue(certs.Leaf{CommonName: "a"}).CertPEM)
 				s.Trusts = append(s.Trusts, trust)
 				s.Certificates = append(s.Certificates, Certificate{Role: role, File: string(role), Chain: chain, Authority: trust.CAs})
 			}

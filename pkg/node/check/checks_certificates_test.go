@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -69,16 +69,16 @@ func TestEachCertificateIsForItsSide(t *testing.T) {
 // A new certificate would be from the same CA, so that advice would never end.
 func TestTheOneFlagWithAnotherCAIsBlamed(t *testing.T) {
 	needs.Linux(t, "the paths of a node")
-	own, other := etcdtest.NewAuthority(t, "etcd"), etcdtest.NewAuthority(t, "kubernetes")
+	own, other := certs.NewAuthority("etcd"), certs.NewAuthority("kubernetes")
 	for _, wrong := range []string{"etcd-cafile", "trusted-ca-file", "peer-trusted-ca-file", "cert-file", "etcd-certfile", "peer-cert-file"} {
 		host := node.StaticPods{Kubernetes: t.TempDir()}
 		flags := func(ca, certificate, key string) string {
-			authority, issuer := map[bool]*etcdtest.Authority{false: own, true: other}[wrong == ca], own
+			authority, issuer := map[bool]*certs.Authority{false: own, true: other}[wrong == ca], own
 			if wrong == certificate {
 				issuer = other
 			}
-			pair, caFile, pairFile := issuer.Issue(etcdtest.Leaf{}), filepath.Join(host.Kubernetes, ca), filepath.Join(host.Kubernetes, certificate)
-			writeFile(t, caFile, string(authority.PEM))
+			pair, caFile, pairFile := issuer.Issue(certs.Leaf{}), filepath.Join(host.Kubernetes, ca), filepath.Join(host.Kubernetes, certificate)
+			writeFile(t, caFile, string(authority.CertPEM))
 			writeFile(t, pairFile, string(slices.Concat(pair.CertPEM, pair.KeyPEM)))
 			return fmt.Sprintf(", --%s=%s, --%s=%s, --%s=%[4]s", ca, caFile, certificate, pairFile, key)
 		}

@@ -12,8 +12,8 @@ import (
 
 	"k8s.io/client-go/util/keyutil"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -35,12 +35,12 @@ func kubeconfigWith(user string) string {
 
 // credentialFiles returns new files for kubeadmFlags.
 func credentialFiles(t *testing.T) map[string]string {
-	authority, files := etcdtest.NewAuthority(t, "kubernetes"), map[string]string{}
+	authority, files := certs.NewAuthority("kubernetes"), map[string]string{}
 	for _, name := range []string{"ca", "kubelet", "proxy", "sa"} {
-		pair := authority.Issue(etcdtest.Leaf{})
+		pair := authority.Issue(certs.Leaf{})
 		files[name+".crt"], files[name+".key"] = string(pair.CertPEM), string(pair.KeyPEM)
 	}
-	files["sa.pub"], files["front.crt"] = files["sa.crt"], string(authority.PEM) // API servers accept a certificate as the public key
+	files["sa.pub"], files["front.crt"] = files["sa.crt"], string(authority.CertPEM) // API servers accept a certificate as the public key
 	delete(files, "sa.crt")
 	encode := func(name string) string { return base64.StdEncoding.EncodeToString([]byte(files[name])) }
 	files["manager.conf"] = kubeconfigWith(fmt.Sprintf("client-certificate-data: %s, client-key-data: %s", encode("proxy.crt"), encode("proxy.key")))

@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
@@ -44,7 +45,7 @@ func TestQuotaFix(t *testing.T) {
 
 // A member may advertise an address that only some clients use, with a check of their own.
 func TestOneAddressIsEnough(t *testing.T) {
-	pair := etcdtest.NewAuthority(t, "etcd").Issue(etcdtest.Leaf{Names: []string{"node0"}})
+	pair := certs.NewAuthority("etcd").Issue(certs.Leaf{Names: []string{"node0"}})
 	for urls, want := range map[string]int{"https://balancer:2379,https://node0:2379": 0, "https://node1:2379": 1} {
 		host := node.StaticPods{Kubernetes: t.TempDir()}
 		both := filepath.Join(host.Kubernetes, "server.pem")

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 func TestReadLog(t *testing.T) {
@@ -123,10 +123,10 @@ command: [etcd, --name=n, "--initial-advertise-peer-urls=https://10.0.0.1:2380",
 	if err != nil {
 		t.Fatal(err)
 	}
-	ca, other := etcdtest.NewAuthority(t, "ca"), etcdtest.NewAuthority(t, "other")
-	write("srv/pki/ca.crt", ca.PEM)
-	leaf := etcdtest.Leaf{CommonName: "n", Names: []string{"10.0.0.1"}, NotAfter: now.Add(time.Hour)}
-	good, foreign, copied := ca.Issue(leaf), other.Issue(leaf), ca.Issue(etcdtest.Leaf{CommonName: "m", Names: []string{"10.0.0.2"}, NotAfter: leaf.NotAfter})
+	ca, other := certs.NewAuthority("ca"), certs.NewAuthority("other")
+	write("srv/pki/ca.crt", ca.CertPEM)
+	leaf := certs.Leaf{CommonName: "n", Names: []string{"10.0.0.1"}, NotAfter: now.Add(time.Hour)}
+	good, foreign, copied := ca.Issue(leaf), other.Issue(leaf), ca.Issue(certs.Leaf{CommonName: "m", Names: []string{"10.0.0.2"}, NotAfter: leaf.NotAfter})
 	for _, test := range []struct {
 		cert, key  []byte
 		at         time.Time

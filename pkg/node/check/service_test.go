@@ -10,8 +10,8 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 func TestLastExit(t *testing.T) {
@@ -57,7 +57,7 @@ func TestLastExitWithoutSystemdsLines(t *testing.T) {
 
 func TestTheCertificateOfK3ssAPIServerIsChecked(t *testing.T) {
 	dir, end := t.TempDir(), time.Now().Add(time.Hour)
-	client := etcdtest.NewAuthority(t, "ca").Issue(etcdtest.Leaf{CommonName: "etcd-client", NotAfter: end})
+	client := certs.NewAuthority("ca").Issue(certs.Leaf{CommonName: "etcd-client", NotAfter: end})
 	for name, content := range map[string][]byte{"client.crt": client.CertPEM, "client.key": client.KeyPEM} {
 		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
 			t.Fatal(err)

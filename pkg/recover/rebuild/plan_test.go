@@ -14,12 +14,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // world is an old cluster and a new machine.
@@ -254,7 +254,7 @@ func TestPlan(t *testing.T) {
 
 // Without a controlPlaneEndpoint, workers go on using the first node's address after a rebuild. cluster-info may also be stale.
 func TestEndpointAfterEarlierRebuild(t *testing.T) {
-	serving := etcdtest.NewAuthority(t, "ca").Issue(etcdtest.Leaf{Names: []string{"10.0.0.1", "10.0.0.7"}})
+	serving := certs.NewAuthority("ca").Issue(certs.Leaf{Names: []string{"10.0.0.1", "10.0.0.7"}})
 	for published, want := range map[string]string{"10.0.0.7": "10.0.0.7", "10.0.0.8": "10.0.0.1"} {
 		w := newWorld()
 		w.files["/etc/kubernetes/pki/apiserver.crt"], w.cluster.Endpoint = string(serving.CertPEM), ""

@@ -21,9 +21,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // testSite is a machine in a folder. Like kubeadm, its stand-in keeps the files that it finds.
@@ -259,8 +259,8 @@ func TestLeftovers(t *testing.T) {
 
 func TestSurvivors(t *testing.T) {
 	t.Parallel()
-	ours, theirs := etcdtest.NewAuthority(t, "ours"), etcdtest.NewAuthority(t, "theirs")
-	issued := ours.Issue(etcdtest.Leaf{Names: []string{"kubernetes", "127.0.0.1"}})
+	ours, theirs := certs.NewAuthority("ours"), certs.NewAuthority("theirs")
+	issued := ours.Issue(certs.Leaf{Names: []string{"kubernetes", "127.0.0.1"}})
 	pair, err := tls.X509KeyPair(issued.CertPEM, issued.KeyPEM)
 	if err != nil {
 		t.Fatal(err)
@@ -274,13 +274,13 @@ func TestSurvivors(t *testing.T) {
 	for _, test := range []struct {
 		etcdCA, ca []byte
 		says       string
-	}{{ours.PEM, theirs.PEM, "its etcd still answers"}, {theirs.PEM, ours.PEM, "an API server of this cluster"}} {
+	}{{ours.CertPEM, theirs.CertPEM, "its etcd still answers"}, {theirs.CertPEM, ours.CertPEM, "an API server of this cluster"}} {
 		o.EtcdCA, o.CA = test.etcdCA, test.ca
 		if found := survivors(t.Context(), o); len(found) != 1 || !strings.Contains(found[0].Problem, test.says) {
 			t.Errorf("%s: %+v", test.says, found)
 		}
 	}
-	o.CA = theirs.PEM
+	o.CA = theirs.CertPEM
 	if found := survivors(t.Context(), o); found != nil {
 		t.Errorf("another cluster at an old address is in the way: %+v", found)
 	}
