@@ -79,7 +79,6 @@ linters:
             - "**/pkg/segment/*.go"
             - "**/pkg/snapshot/*.go"
             - "**/pkg/store/*.go"
-            - "**/pkg/store/gcs/*.go"
             - "!$test"
           deny:
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/
@@ -99,7 +98,6 @@ linters:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/segment$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/store$
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/store/gcs$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/warning$
         machines:
           list-mode: lax
@@ -158,7 +156,6 @@ linters:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/segment$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/store$
-            - github.com/kubectl-etcd/kubectl-etcd/pkg/store/gcs$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/warning$
         engines-know-no-commands:
@@ -245,26 +242,6 @@ linters:
           allow:
             - $gostd
             - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd$
-        gcs-is-a-driver: # of a bucket; what is in it store knows
-          list-mode: strict
-          files: ["**/pkg/store/gcs/**", "!$test"]
-          allow:
-            - $gostd
-            - cloud.google.com/go/auth
-            - github.com/googleapis/gax-go/v2$
-            - gocloud.dev/blob$
-            - gocloud.dev/blob/driver$
-            - gocloud.dev/gcerrors
-            - google.golang.org/api/googleapi$
-            - google.golang.org/api/option$
-            - google.golang.org/api/storage/v1$
-        only-our-gcs: # Google's full client is too large for a release: pkg/store/gcs has the numbers
-          files: ["**"]
-          deny:
-            - pkg: gocloud.dev/blob/gcsblob
-              desc: gs:// is pkg/store/gcs's
-            - pkg: cloud.google.com/go/storage
-              desc: gs:// is pkg/store/gcs's
         only-groups-that-are-asked: # the whole clientset is 9 MB of the binary
           files: ["**/pkg/**", "!$test", "!**/test/**"]
           deny:

@@ -15,7 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/azure"
 )
 
-// TestForbiddenIsNotAbsent: gocloud.dev's own driver reports "not found" if Google denies access.
+// TestForbiddenIsNotAbsent: gocloud.dev's driver reports "not found" if Google denies access.
 func TestForbiddenIsNotAbsent(t *testing.T) {
 	bucket := openAnswering(t, func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "forbidden by the test", http.StatusForbidden)

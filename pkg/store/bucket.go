@@ -24,7 +24,6 @@ import (
 	"google.golang.org/api/googleapi"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/store/gcs"
 )
 
 // Bucket is a place for archives: a folder, or a bucket of an object store.
@@ -35,7 +34,6 @@ type Bucket struct {
 
 	limit   time.Duration // on a request's time without progress; 0 for a folder
 	share   *share        // of a folder
-	resumes bool          // the driver itself continues broken downloads
 	account account       // nil for a folder
 
 	prefix    string      // of all keys, in an object store
@@ -114,7 +112,7 @@ func openObjects(ctx context.Context, l Location, access Access, limit time.Dura
 	b := &Bucket{name: l.String(), limit: limit}
 	open := b.openS3
 	switch l.scheme {
-	case gcs.Scheme:
+	case googleScheme:
 		open = b.openGoogle
 	case azureScheme:
 		open = b.openAzure
@@ -162,7 +160,11 @@ func (b *Bucket) put(ctx context.Context, key string, write func(io.Writer) erro
 func (b *Bucket) upload(ctx context.Context, key string, options blob.WriterOptions, write func(io.Writer) error) error {
 	writing, cancel := context.WithCancel(ctx)
 	defer cancel()
-	options.MaxConcurrency, options.BeforeWrite = 2, b.ownerOnly
+	options.MaxConcurrency = 2
+	options.BeforeWrite = func(as func(any) bool) error {
+		limitGoogleUpload(as)
+		return b.ownerOnly(as)
+	}
 	w, err := await(ctx, b.share, 0, func(func()) (*blob.Writer, error) {
 		if err := b.share.checkArchive(key); err != nil {
 			return nil, err
@@ -264,13 +266,27 @@ func (b *Bucket) open(ctx context.Context, key string, length int64) (io.ReadClo
 	return await(ctx, b.share, 0, func(func()) (io.ReadCloser, error) { return b.openReader(ctx, key, length) })
 }
 
-func (b *Bucket) newReader(ctx context.Context, key string, offset, length int64) (*blob.Reader, error) {
+// requestRange returns a reader of one answer.
+func (b *Bucket) requestRange(ctx context.Context, key string, offset, length int64) (*blob.Reader, error) {
+	ctx, opened := withOneAnswer(ctx)
+	defer opened()
 	r, err := b.NewRangeReader(ctx, key, offset, length, nil)
+	if status, _ := answerOf(err); status == http.StatusRequestedRangeNotSatisfiable && offset == 0 {
+		return b.NewRangeReader(ctx, key, 0, -1, nil) // an empty object has no first byte
+	}
+	return r, err
+}
+
+func (b *Bucket) newReader(ctx context.Context, key string, offset, length int64) (*blob.Reader, error) {
+	r, err := b.requestRange(ctx, key, offset, length)
 	if unreadable(err) {
 		return nil, fmt.Errorf("get %s: %w", key, damaged("it is in cold storage, or the store needs another key for it: %w", err))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("get %s: %w", key, b.explainObject(ctx, key, err))
+	}
+	if isDecompressed(r) { // we write no such object
+		return nil, joinClose(fmt.Errorf("get %s: %w", key, damaged("it is stored with Content-Encoding: gzip")), r, key)
 	}
 	return r, nil
 }

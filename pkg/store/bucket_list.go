@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"cloud.google.com/go/storage"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"gocloud.dev/blob"
@@ -42,8 +43,9 @@ func (b *Bucket) objects(ctx context.Context, folder string) (list []stored, err
 // planted "a__0x2d__b" as "a-b", which is another object or none.
 func storedName(o *blob.ListObject) string {
 	var (
-		s3    s3types.Object
-		azure container.BlobItem
+		s3     s3types.Object
+		azure  container.BlobItem
+		google storage.ObjectAttrs
 	)
 	key := o.Key
 	switch {
@@ -51,6 +53,8 @@ func storedName(o *blob.ListObject) string {
 		key = *s3.Key
 	case o.As(&azure) && azure.Name != nil:
 		key = *azure.Name
+	case o.As(&google):
+		key = google.Name
 	}
 	return key[strings.LastIndexByte(key, '/')+1:]
 }
@@ -66,7 +70,7 @@ func (b *Bucket) list(ctx context.Context, folder string, each func(*blob.ListOb
 		}
 		return err
 	}
-	it := b.List(&blob.ListOptions{Prefix: folder, Delimiter: "/"})
+	it := b.List(&blob.ListOptions{Prefix: folder, Delimiter: "/", BeforeList: shortenGoogleListing})
 	for {
 		o, err := it.Next(ctx)
 		if err == io.EOF { //nolint:errorlint // a wrapped io.EOF is a broken connection

@@ -105,7 +105,11 @@ func explain(ctx context.Context, err error) error {
 	if known, ok := errors.AsType[*failure](err); ok {
 		return known
 	}
+	err = withoutUploadURL(err)
 	if cause := causeOf(err); cause != nil {
+		if google, ok := errors.AsType[*googleapi.Error](err); ok {
+			err = google // without the driver's code, which is NotFound for 403
+		}
 		if broken, ok := errors.AsType[*StallError](err); ok {
 			err = broken // without the request's URL, which may contain a token
 		}

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 
+	"cloud.google.com/go/storage"
 	azblob "github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -24,7 +26,7 @@ type download struct {
 	length  int64 // the offset at which it ends; -1 means all
 	body    *blob.Reader
 	version string
-	size    int64 // of the object; 0 if the answer didn't say
+	size    int64 // of the object; 0 or less if the answer didn't say
 	offset  int64
 	breaks  int
 	err     error
@@ -56,10 +58,10 @@ func (d *download) Read(p []byte) (int, error) {
 
 // end returns io.EOF if everything has arrived. An answer without a length looks complete wherever it is cut.
 func (d *download) end() error {
-	if d.bucket.resumes || d.offset == d.length {
+	if d.offset == d.length {
 		return io.EOF
 	}
-	if d.size == 0 {
+	if d.size <= 0 {
 		attributes, err := d.bucket.Attributes(d.ctx, d.key)
 		if err != nil {
 			d.breaks = maxBreaks // that request has had its attempts
@@ -76,7 +78,8 @@ func (d *download) end() error {
 // resume requests the rest after a break, or returns why it can't.
 func (d *download) resume(broken error) error {
 	broken = d.bucket.explainObject(d.ctx, d.key, broken)
-	if d.breaks++; d.breaks >= maxBreaks || d.bucket.resumes || !errors.Is(broken, ErrUnreachable) {
+	d.breaks++
+	if d.breaks >= maxBreaks || !errors.Is(broken, ErrUnreachable) {
 		return broken
 	}
 	if d.offset == d.length || d.size > 0 && d.offset == d.size {
@@ -86,7 +89,7 @@ func (d *download) resume(broken error) error {
 	if rest > 0 {
 		rest -= d.offset
 	}
-	body, err := d.bucket.NewRangeReader(d.ctx, d.key, d.offset, rest, nil)
+	body, err := d.bucket.requestRange(d.ctx, d.key, d.offset, rest)
 	if err != nil {
 		return d.bucket.explainObject(d.ctx, d.key, err)
 	}
@@ -103,17 +106,20 @@ func (d *download) resume(broken error) error {
 
 func (d *download) Close() error { return d.body.Close() }
 
-// describe returns what identifies the version of an object, and the answer's Content-Range.
+// describe returns what identifies the version of an object, and at least the start of the answer's Content-Range.
 func describe(r *blob.Reader) (version, part string) {
 	var (
 		amazon s3.GetObjectOutput
 		azure  azblob.DownloadStreamResponse
+		google *storage.Reader
 	)
 	switch {
 	case r.As(&amazon):
 		version, part = aws.ToString(amazon.ETag), aws.ToString(amazon.ContentRange)
 	case r.As(&azure) && azure.ETag != nil:
 		version, part = string(*azure.ETag), aws.ToString(azure.ContentRange)
+	case r.As(&google):
+		version, part = strconv.FormatInt(google.Attrs.Generation, 10), fmt.Sprintf("bytes %d-", google.Attrs.StartOffset)
 	}
 	if version == "" {
 		version = r.ModTime().String()

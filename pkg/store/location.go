@@ -8,8 +8,6 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
-
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/store/gcs"
 )
 
 const (
@@ -122,11 +120,11 @@ func parseURL(u *url.URL) (Location, error) {
 		l.bucket, l.prefix, _ = strings.Cut(l.prefix, "/")
 		u.RawQuery += "&storage_account=" + account
 	case web && strings.EqualFold(u.Host, "storage.googleapis.com"):
-		l.scheme = gcs.Scheme
+		l.scheme = googleScheme
 		l.bucket, l.prefix, _ = strings.Cut(l.prefix, "/")
 	case web:
 		l.scheme = s3Scheme
-	case u.Scheme != s3Scheme && u.Scheme != gcs.Scheme && u.Scheme != azureScheme:
+	case u.Scheme != s3Scheme && u.Scheme != googleScheme && u.Scheme != azureScheme:
 		return l, errors.New("want a folder, s3://, https://, gs:// or azblob://")
 	}
 	options, err := parseOptions(l.scheme, u.RawQuery)

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/store/gcs"
 )
 
 // optionNames are the options of each scheme, as gocloud.dev/blob names them.
@@ -19,8 +17,8 @@ var optionNames = map[string][]string{
 		"disable_https", "hostname_immutable", "rate_limiter_capacity", "request_checksum_calculation", "response_checksum_validation", "awssdk",
 		"prefix",
 	},
-	gcs.Scheme:  {"anonymous", "access_id", "universe_domain", "private_key_path"},
-	azureScheme: {"storage_account", "domain", "protocol", "cdn", "localemu", "prefix"},
+	googleScheme: {"anonymous", "access_id", "universe_domain", "private_key_path"},
+	azureScheme:  {"storage_account", "domain", "protocol", "cdn", "localemu", "prefix"},
 }
 
 // otherNames are other tools' names for options, as bare returns them.

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -104,22 +103,49 @@ func TestAzureServicePrincipal(t *testing.T) {
 	}
 }
 
-func TestGoogleKeyInASecret(t *testing.T) {
-	tokens := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		http.Error(w, `{"error":"refused a `+r.FormValue("grant_type")+`"}`, http.StatusBadRequest) // so nothing is sent to Google
-	}))
-	defer tokens.Close()
+// googleKey returns the key file of a service account that gets its tokens from a test's server.
+func googleKey(t *testing.T, tokenURL, domain string) []byte {
+	t.Helper()
 	private, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)
 	}
 	key, err := json.MarshalIndent(map[string]string{
-		"type": "service_account", "client_email": "backup@test", "token_uri": tokens.URL,
+		"type": "service_account", "client_email": "backup@test", "token_uri": tokenURL, "universe_domain": domain,
 		"private_key": string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(private)})),
 	}, "", " ")
 	if err != nil {
 		t.Fatal(err)
 	}
+	return key
+}
+
+func TestGoogleSignsRequests(t *testing.T) {
+	t.Parallel()
+	tokens := serve(t, page(200, `{"access_token":"secret","token_type":"Bearer","expires_in":3600}`))
+	for domain, want := range map[string]string{"googleapis.com": "Bearer secret", "cloud.example": "Bearer eyJ"} { // a JWT that the client signs
+		sender := newClient(nil, longLimit)
+		endpoint, err := (&googleAccount{key: string(googleKey(t, tokens, domain))}).connect(t.Context(), sender, nil)
+		if err != nil || endpoint != "https://storage."+domain {
+			t.Fatalf("%s: %q, %v", domain, endpoint, err)
+		}
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, serve(t, func(_ http.ResponseWriter, r *http.Request) {
+			if got := r.Header.Get("Authorization"); !strings.HasPrefix(got, want) {
+				t.Errorf("%s: signed with %q, want %q", domain, got, want)
+			}
+		}), nil)
+		answer, err := sender.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = answer.Body.Close()
+	}
+}
+
+func TestGoogleKeyInASecret(t *testing.T) {
+	key := googleKey(t, serve(t, func(w http.ResponseWriter, r *http.Request) {
+		http.Error(w, `{"error":"refused a `+r.FormValue("grant_type")+`"}`, http.StatusBadRequest) // so nothing is sent to Google
+	}), "")
 	t.Setenv(googleEmulatorEnv, "")
 	t.Setenv(googleFileEnv, fileWith(t, string(key)))
 	login, err := openWith(t, "gs://bucket", Access{}).Login(t.Context())

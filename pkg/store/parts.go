@@ -62,7 +62,7 @@ func (b *Bucket) openRange(ctx context.Context, key string, offset, length int64
 		return nil, err
 	}
 	version, part := describe(r)
-	if !b.resumes && !strings.HasPrefix(part, fmt.Sprintf("bytes %d-", offset)) || r.Size() <= 0 {
+	if !strings.HasPrefix(part, fmt.Sprintf("bytes %d-", offset)) || r.Size() <= 0 {
 		return nil, joinClose(fmt.Errorf("get %s: %w", key, errNoRanges), r, key)
 	}
 	return &download{ctx: ctx, bucket: b, key: key, offset: offset, length: offset + length, body: r, version: version, size: r.Size()}, nil
