@@ -130,6 +130,12 @@ linters:
               desc: engines get open members, and look for none
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect
               desc: engines get what was observed
+        only-recover-recovers:
+          list-mode: lax
+          files: ["**/pkg/maintain/replace/*.go", "**/pkg/node/check/*.go", "**/pkg/tune/rollout/*.go", "!$test"]
+          deny:
+            - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/recover
+              desc: what they need to know of a node is in node/check
         connect-only-connects:
           list-mode: lax
           files: ["**/pkg/connect/*.go", "!$test"]

@@ -59,7 +59,7 @@ var sentinels = map[string]error{
 	"maintain.ErrUnready": maintain.ErrUnready, "maintain.ErrFull": maintain.ErrFull, "maintain.ErrLocked": maintain.ErrLocked, "maintain.ErrNoClock": maintain.ErrNoClock, "maintain.ErrNoMember": maintain.ErrNoMember,
 	"past.ErrForgotten": past.ErrForgotten, "past.ErrTooMany": past.ErrTooMany, "past.ErrNotDeleted": past.ErrNotDeleted, "past.ErrNoClock": past.ErrNoClock, "past.ErrNoPrefix": past.ErrNoPrefix,
 	"undelete.ErrTerminating": undelete.ErrTerminating, "undelete.ErrOtherCluster": undelete.ErrOtherCluster, "undelete.ErrGone": undelete.ErrGone, "undelete.ErrCollector": undelete.ErrCollector,
-	"recover.ErrUnsupported": recover.ErrUnsupported, "recover.ErrOther": recover.ErrOther, "recover.ErrQuorum": recover.ErrQuorum,
+	"check.ErrUnsupported": nodecheck.ErrUnsupported, "recover.ErrOther": recover.ErrOther, "recover.ErrQuorum": recover.ErrQuorum,
 	"recover.ErrRefused": recover.ErrRefused, "recover.ErrReturned": recover.ErrReturned, "recover.ErrLate": recover.ErrLate, "recover.ErrUndone": recover.ErrUndone,
 	"recover.ErrPartial": recover.ErrPartial, "recover.ErrNoData": recover.ErrNoData, "check.ErrNoData": nodecheck.ErrNoData,
 	"recover.ErrNoOldData": recover.ErrNoOldData, "recover.ErrCorrupt": recover.ErrCorrupt, "recover.ErrNodes": recover.ErrNodes, "recover.ErrUnknown": recover.ErrUnknown,

@@ -36,7 +36,7 @@ type Observation struct {
 	Node *nodecheck.State // of the node that this runs on
 	Own  string           // the source of that node's member
 	// Obstacles are those of that node. While its member works, only a dead proxy is one.
-	Obstacles []Obstacle
+	Obstacles []nodecheck.Obstacle
 
 	// Empty is whether API servers use it, but it has started anew, without the cluster's objects. Probed is the source
 	// that was read for that.
@@ -68,9 +68,6 @@ const (
 	NeedsHashes
 	FreshHashes // Hashes, for which members also read much data
 )
-
-// Obstacle is a setting with which a node would not work, even if its member had good data.
-type Obstacle struct{ Problem, Fix string }
 
 // Cache compares an API server with etcd. It is zero if no API server is known to use this etcd.
 type Cache struct {

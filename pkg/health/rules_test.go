@@ -272,15 +272,15 @@ func TestJudge(t *testing.T) {
 		{"wiped, with a survivor", 3, func(f *facts) { f.onNode().Data.Written = time.Time{}; f.stop(0, 1) },
 			critical, "is gone", "on node2: kubectl etcd recover --on-node --from-this-node"},
 		{"damaged, with a setting that recover refuses", 1, func(f *facts) {
-			f.onNode().Data.Damaged, f.Obstacles = true, []Obstacle{{Problem: "no etcd is at its etcd-servers", Fix: "correct etcd-servers"}}
+			f.onNode().Data.Damaged, f.Obstacles = true, []nodecheck.Obstacle{{Problem: "no etcd is at its etcd-servers", Fix: "correct etcd-servers"}}
 			f.stop(0)
 		}, critical, "new data would not be enough: no etcd", "correct etcd-servers on this node; or if that setting is right, "},
 		{"a dead proxy that etcd has not logged yet", 3, func(f *facts) {
 			f.onNode()
-			f.Obstacles = []Obstacle{{Problem: "etcd calls its peers through a proxy"}}
+			f.Obstacles = []nodecheck.Obstacle{{Problem: "etcd calls its peers through a proxy"}}
 		}, warning, "through a proxy, so the loss of one member", "NO_PROXY"},
 		{"frozen, with a setting that recover refuses", 1, func(f *facts) {
-			f.onNode().Process, f.Obstacles = nodecheck.Process{PID: 7, Stopped: true}, []Obstacle{{Fix: "correct etcd-servers"}}
+			f.onNode().Process, f.Obstacles = nodecheck.Process{PID: 7, Stopped: true}, []nodecheck.Obstacle{{Fix: "correct etcd-servers"}}
 			f.stop(0)
 		}, critical, "is frozen", "kill -CONT 7"},
 		{"the only one is damaged", 1, func(f *facts) { f.onNode().Data.Damaged = true; f.stop(0) }, critical, "damaged", "recover FILE --on-node"},
@@ -331,7 +331,7 @@ func TestAWorkingNodeIsNoObstacleToAnotherOne(t *testing.T) {
 	f := kubeadm(3)
 	f.onNode()
 	f.stop(2)
-	f.Obstacles = []Obstacle{{Problem: "etcd calls its peers through a proxy", Fix: "correct NO_PROXY"}}
+	f.Obstacles = []nodecheck.Obstacle{{Problem: "etcd calls its peers through a proxy", Fix: "correct NO_PROXY"}}
 	if fix := allWays(f.judge()); !strings.Contains(fix, "member replace node2") || strings.Contains(fix, "if that setting is right") {
 		t.Errorf("the fix for node2: %s", fix)
 	}

@@ -16,9 +16,6 @@ type Lock string
 // Restarting is held by the process that restarts this node's member for tune --apply.
 const Restarting Lock = Home + "/rollout.json/work"
 
-// RestartObstacle is the kind of obstacle that a recovery reports while [Restarting] is held.
-const RestartObstacle = "restart"
-
 // Held reports whether a process has the lock. It doesn't take it, or two that ask at once would see each other.
 func (l Lock) Held() bool {
 	conn, err := (&net.Dialer{}).DialContext(context.Background(), "unix", "@"+string(l))

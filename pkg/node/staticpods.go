@@ -52,8 +52,8 @@ func (s StaticPods) Held(p Part) string {
 	return filepath.Join(s.Kubernetes, cmp.Or(s.HeldIn, "recover"), string(p)+".yaml")
 }
 
-// pod reads a manifest, whether or not it is held. After an error, the pod has no containers.
-func (s StaticPods) pod(p Part) (*corev1.Pod, error) {
+// Manifest reads a manifest, whether or not it is held. After an error, the pod has no containers.
+func (s StaticPods) Manifest(p Part) (*corev1.Pod, error) {
 	pod, err := discover.ReadStaticPod(s.Config(p))
 	if errors.Is(err, fs.ErrNotExist) {
 		pod, err = discover.ReadStaticPod(s.Held(p))
@@ -68,25 +68,25 @@ func mainContainer(pod *corev1.Pod) *corev1.Container {
 
 // Setting implements [Host].
 func (s StaticPods) Setting(p Part, flag string) string {
-	pod, _ := s.pod(p)
+	pod, _ := s.Manifest(p)
 	return discover.StaticSetting(pod, flag).Value
 }
 
 // File follows the pod's volumes to the node.
 func (s StaticPods) File(p Part, flag string) (string, error) {
-	pod, err := s.pod(p)
+	pod, err := s.Manifest(p)
 	return discover.StaticFile(pod, flag), err
 }
 
 // Files implements [Host].
 func (s StaticPods) Files(p Part, flag string) []string {
-	pod, _ := s.pod(p)
+	pod, _ := s.Manifest(p)
 	return discover.StaticFiles(pod, flag)
 }
 
 // Image implements [Host].
 func (s StaticPods) Image(p Part) string {
-	pod, err := s.pod(p)
+	pod, err := s.Manifest(p)
 	if err != nil {
 		return ""
 	}
@@ -195,7 +195,7 @@ func (StaticPods) EtcdProcess(manifest string) int {
 
 // Latest finds a part's process, and the newest log of its container.
 func (s StaticPods) Latest(p Part) (run Run) {
-	pod, err := s.pod(p)
+	pod, err := s.Manifest(p)
 	if err != nil {
 		return run
 	}

@@ -12,13 +12,13 @@ import (
 func (n *Node) agentStates(ctx context.Context, restored past.Source, replaced string) (s AgentStates) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	_, keys, _ := n.encryption()
+	_, keys, _ := n.Encryption()
 	prefix := n.prefix().of(usualPrefix)
 	var err error
 	if s.Restored, err = ReadAgents(ctx, past.Decrypt(restored, keys), prefix); err != nil {
 		return s
 	}
-	LookForPrograms(s.Restored, n.name())
+	LookForPrograms(s.Restored, n.Name())
 	if data, done, err := openPinned(ctx, replaced); err == nil {
 		defer done()
 		if s.Latest, err = ReadAgents(ctx, past.Decrypt(data, keys), prefix); err == nil && (s.Latest != nil || !blank(ctx, replaced)) {
@@ -36,6 +36,6 @@ func (n *Node) Trail(ctx context.Context) (Trail, error) {
 		return Trail{}, err
 	}
 	defer done()
-	_, keys, _ := n.encryption() // what can't be decrypted is reported as unread
+	_, keys, _ := n.Encryption() // what can't be decrypted is reported as unread
 	return ReadTrail(ctx, past.Decrypt(data, keys), n.prefix().of(usualPrefix))
 }

@@ -9,24 +9,18 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // AwaitData makes a machine that has held manifests, but no data, a node that can be recovered. Nothing releases the
 // manifests until a recovery has put data in place. kubernetes is as for [ReadJournal].
 func AwaitData(kubernetes string) error {
-	pod, err := discover.ReadStaticPod(node.StaticPods{Kubernetes: kubernetes}.Held(node.Etcd))
+	n, err := nodecheck.ReadPods(node.StaticPods{Kubernetes: kubernetes})
 	if err != nil {
 		return err
 	}
-	n := Node{Kubernetes: kubernetes, Kubelet: kubeletHealth, Health: discover.HealthURL(pod)}
-	n.Member, n.PeerURLs = n.host().Setting(node.Etcd, "name"), input.List(n.host().Setting(node.Etcd, "initial-advertise-peer-urls"), ",")
-	n.Host, n.APIServer = restore.Target{PeerURLs: n.PeerURLs}.Host(), n.apiServerAddress()
-	n.DataDir, n.LogDir = n.file(node.Etcd, "data-dir"), n.file(node.Etcd, "wal-dir")
-	return (&Journal{Node: n, State: State{Member: n.Member, Bare: true}}).write()
+	return (&Journal{Node: Node{*n}, State: State{Member: n.Member, Bare: true}}).write()
 }
 
 // empty reports whether the node has no data but that of an unfinished recovery.
@@ -62,7 +56,7 @@ func (r *run) releaseOld() error {
 	if r.journal.State.empty() {
 		return nil
 	}
-	return r.host().Release(allParts...)
+	return r.Runner().Release(allParts...)
 }
 
 // pullTime is how long a kubelet may take to pull the controllers' images. It begins only when they are released.
@@ -72,7 +66,7 @@ const pullTime = 5 * time.Minute
 func (n *Node) awaitControllers(ctx context.Context, start, pull time.Duration) (problems []string) {
 	began := time.Now()
 	for _, part := range controllerParts {
-		for run := n.host().Latest(part); run.PID == 0; run = n.host().Latest(part) {
+		for run := n.Runner().Latest(part); run.PID == 0; run = n.Runner().Latest(part) {
 			limit, next := start, "read its log there: "+run.Log
 			if run.Log == "" {
 				limit, next = pull, "its image may be missing; the kubelet's log says why: journalctl -u kubelet"

@@ -25,7 +25,7 @@ func TestBareNodeNeverStartsEmpty(t *testing.T) {
 	if err := (&Journal{Node: *n.Node, State: State{Member: n.Member, Bare: true}}).write(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.host().Hold(allParts...); err != nil {
+	if _, err := n.Runner().Hold(allParts...); err != nil {
 		t.Fatal(err)
 	}
 	n.reboot()
@@ -45,7 +45,7 @@ func TestBareNodeNeverStartsEmpty(t *testing.T) {
 			t.Errorf("%+v ends with %v", step.options, err)
 		}
 		for _, part := range allParts {
-			if exists(n.host().Config(part)) {
+			if exists(n.Runner().Config(part)) {
 				t.Fatalf("%+v has released %s", step.options, part)
 			}
 		}

@@ -91,7 +91,7 @@ func (r *run) highestSeen(ctx context.Context, backup *snapshot.File) int64 {
 
 // checkQuorum returns nil if etcd has no quorum, or has it only because --force-new-cluster has removed the other members.
 func (n *Node) checkQuorum(ctx context.Context, members []restore.Target) error {
-	if !n.healthy(ctx) {
+	if !n.HasQuorum(ctx) {
 		return nil
 	}
 	switch data, err := snapshot.ReadDataDir(ctx, database(n.DataDir)); {
@@ -118,7 +118,7 @@ func (r *run) rescue(ctx context.Context) (err error) {
 		if err == nil {
 			return
 		}
-		failed := r.host().Release(allParts...)
+		failed := r.Runner().Release(allParts...)
 		if failed == nil {
 			failed = r.journal.write()
 		}

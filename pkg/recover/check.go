@@ -128,7 +128,7 @@ func blank(ctx context.Context, path string) bool {
 	return has(own.of(namespaceKeys)) && !has(own.of(kubeadmKeys)) && !has(nodecheck.BootstrapKeys) && !has(own.of(deploymentKeys)) || !has("/")
 }
 
-// checkOwner returns a *ManagedError if Cluster API has created this node, according to the data that is restored.
+// checkOwner returns a *nodecheck.ManagedError if Cluster API has created this node, according to the data that is restored.
 // Nothing on the node's disk says so.
 func (n *Node) checkOwner(ctx context.Context, path string) error {
 	data, done, err := openPinned(ctx, path)
@@ -138,13 +138,13 @@ func (n *Node) checkOwner(ctx context.Context, path string) error {
 	defer done()
 	owner, err := n.owner(ctx, data)
 	if owner != nil {
-		return &ManagedError{*owner}
+		return &nodecheck.ManagedError{Owner: *owner}
 	}
 	return err
 }
 
 func (n *Node) owner(ctx context.Context, data past.Source) (*discover.Owner, error) {
-	node, err := past.Get(ctx, data, n.prefix().of(nodeKeys)+n.name(), 0)
+	node, err := past.Get(ctx, data, n.prefix().of(nodeKeys)+n.Name(), 0)
 	if err != nil || node == nil {
 		return nil, err
 	}
@@ -156,23 +156,6 @@ func (n *Node) owner(ctx context.Context, data past.Source) (*discover.Owner, er
 		return &owner, nil
 	}
 	return nil, nil
-}
-
-// encryption returns the path of the encryption config of this node's API server, and its keys. The path is empty if
-// there is no config.
-func (n *Node) encryption() (file string, keys registry.Keys, err error) {
-	file, err = n.host().File(node.APIServer, "encryption-provider-config")
-	if file == "" {
-		return "", nil, err
-	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return file, nil, err
-	}
-	if keys, err = registry.ParseProviders(text); err != nil {
-		err = fmt.Errorf("%s: %w", file, err)
-	}
-	return file, keys, err
 }
 
 // checkKeys returns a refusal if this node's API server could not read something that is restored, because it lacks the
@@ -190,17 +173,17 @@ func (n *Node) checkKeys(ctx context.Context, path string) error {
 var allKeys = past.Span{From: "/", End: "0"}
 
 // keyCheck returns a func that says why this node's API server can't decrypt a value. If the encryption config is not
-// understood, the func accepts everything: that is an [UnknownKeys] obstacle, which a user may overrule.
+// understood, the func accepts everything: that is an [nodecheck.EncryptionKind] obstacle, which a user may overrule.
 func (n *Node) keyCheck() func(etcd.KeyValue) error {
-	file, keys, why := n.encryption()
-	if n.kind == node.K3s && file == nodecheck.K3sEncryption(n.service.System()) { // the data has its own
+	file, keys, why := n.Encryption()
+	if n.Kind == node.K3s && file == nodecheck.K3sEncryption(n.Service.System()) { // the data has its own
 		return func(etcd.KeyValue) error { return nil }
 	}
 	if why == nil {
 		why = fmt.Errorf("%s lacks this key, or has another one with this name", file)
 		if file == "" {
 			why = errors.New("kube-apiserver has no --encryption-provider-config")
-			if before := nodecheck.KeptWith(n.host(), node.APIServer, "encryption-provider-config"); before != "" {
+			if before := nodecheck.KeptWith(n.Runner(), node.APIServer, "encryption-provider-config"); before != "" {
 				why = fmt.Errorf("%w since an upgrade; the flag and its mount are in %s", why, before)
 			}
 		}

@@ -62,7 +62,7 @@ func (r *run) correct(ctx context.Context) (err error) {
 	case err != nil:
 		return err
 	}
-	if err := c.replaceLeaders(ctx, !r.host().Pod(node.ControllerManager)); err != nil {
+	if err := c.replaceLeaders(ctx, !r.Runner().Pod(node.ControllerManager)); err != nil {
 		return err
 	}
 	if err := c.dropShells(ctx); err != nil || own.Plan.GivenUp { // no controller has moved a pod since the old data was set aside
@@ -91,7 +91,8 @@ func (r *run) correct(ctx context.Context) (err error) {
 		r.say("pods with volumes may have moved since the backup; none starts until the kubelets have caught up")
 		return c.fence(ctx)
 	}
-	if _, c.keys, err = r.encryption(); err != nil {
+	_, c.keys, err = r.Encryption()
+	if err != nil {
 		r.say("can't decrypt pods, to find those that were deleted since: %s", err)
 	}
 	if err := c.correctPods(ctx, old); err != nil || !newest || r.inUse() { // this node may be late

@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -22,7 +23,7 @@ func TestOpenOld(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &run{Node: &Node{DataDir: t.TempDir()}}
+	r := &run{Node: &Node{nodecheck.Node{DataDir: t.TempDir()}}}
 	plan, err := restore.NewPlan(file, restore.Options{
 		Members: []restore.Target{{Name: "node0", PeerURLs: []string{"https://10.0.0.1:2380"}}},
 		Only:    "node0", DataDir: r.old(), Token: "by-hand", Bump: restore.DefaultBump,
@@ -69,7 +70,8 @@ func TestNewerCorrects(t *testing.T) {
 // TestCorrectEnds: a node doesn't wait for ever for an etcd that has lost its quorum.
 func TestCorrectEnds(t *testing.T) {
 	t.Parallel()
-	r := &run{Node: &Node{Kubernetes: t.TempDir()}, journal: &Journal{}, since: since{quorum: time.Now().Add(time.Minute)}} // so that no time is left
+	// so that no time is left
+	r := &run{Node: &Node{nodecheck.Node{Kubernetes: t.TempDir()}}, journal: &Journal{}, since: since{quorum: time.Now().Add(time.Minute)}}
 	r.Etcd = func(context.Context) (*clientv3.Client, func() error, error) {
 		client, err := dial("127.0.0.1:1")
 		return client, func() error { return client.Close() }, err

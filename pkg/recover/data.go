@@ -3,7 +3,6 @@ package recover
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -53,16 +52,6 @@ func (n *Node) reinstall(ctx context.Context) error {
 		return n.putInPlace(ctx, old, member)
 	}
 	return n.dropCopy(member)
-}
-
-// checkLog refuses a LogDir that is the member's own folder under another name. Replacing one would delete the other.
-func (n *Node) checkLog() error {
-	own := filepath.Join(n.DataDir, "member", "wal")
-	a, _ := os.Stat(own) // a folder that doesn't exist is not the same as any
-	if b, err := os.Stat(n.LogDir); err == nil && os.SameFile(a, b) {
-		return fmt.Errorf("%w: %s and the --wal-dir %s are the same folder; remove the link or the mount between them", ErrRefused, own, n.LogDir)
-	}
-	return nil
 }
 
 // dropCopy removes the log in a member directory if LogDir has one. etcd doesn't write it, and a reader would take it for

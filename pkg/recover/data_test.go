@@ -16,8 +16,8 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
-	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // moveLog restarts a node's etcd with --wal-dir. Like an administrator who has copied it, it leaves the old log behind.
@@ -75,7 +75,7 @@ func TestInterruptedSwapOfLogs(t *testing.T) {
 		for reads, interrupted := 0, true; interrupted; reads++ {
 			for _, back := range []bool{false, true} {
 				root := t.TempDir()
-				n := &Node{DataDir: filepath.Join(root, "etcd"), LogDir: filepath.Join(root, logDir)}
+				n := &Node{nodecheck.Node{DataDir: filepath.Join(root, "etcd"), LogDir: filepath.Join(root, logDir)}}
 				put(t, root, map[string]string{
 					"etcd/member/snap/db": "old", "etcd/member/wal/0.wal": "stale", logDir + "/1.wal": "old", logDir + "/2.wal": "old",
 					"etcd/recover/new/member/snap/db": "new", "etcd/recover/new/member/wal/0.wal": "new",
@@ -119,18 +119,6 @@ func contents(t *testing.T, path ...string) (files []string) {
 	return files
 }
 
-func TestLogUnderTwoNames(t *testing.T) {
-	t.Parallel()
-	needs.Linux(t, "it makes a link")
-	n := &Node{DataDir: t.TempDir(), LogDir: t.TempDir()}
-	if err := errors.Join(n.checkLog(), os.Mkdir(filepath.Join(n.DataDir, "member"), 0o700), os.Symlink(n.LogDir, filepath.Join(n.DataDir, "member", "wal"))); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.checkLog(); !errors.Is(err, ErrRefused) {
-		t.Errorf("got %v", err)
-	}
-}
-
 // A node with a damaged page must not be chosen as the survivor.
 func TestDamagedPageIsFound(t *testing.T) {
 	t.Parallel()
@@ -139,7 +127,7 @@ func TestDamagedPageIsFound(t *testing.T) {
 		etcdtest.Put(t, cluster.Open(0).Raw(), fmt.Sprint("key", i, "."), strings.Repeat("v", 400))
 	}
 	cluster.Members[0].Stop()
-	n := &Node{DataDir: cluster.Members[0].Dir}
+	n := &Node{nodecheck.Node{DataDir: cluster.Members[0].Dir}}
 	_, index, intact := n.damage(t.Context())
 	data, err := os.ReadFile(database(n.DataDir))
 	if err := errors.Join(intact, err); err != nil || index < 100 {

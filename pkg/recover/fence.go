@@ -132,7 +132,7 @@ func replaceFields(message []byte, number protowire.Number, replace func(content
 
 // encryptsPods reports whether this node's API server may encrypt pods. A fence could then not be removed.
 func (n *Node) encryptsPods() bool {
-	file, _, err := n.encryption()
+	file, _, err := n.Encryption()
 	if err != nil || file == "" {
 		return err != nil
 	}

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
 
@@ -102,7 +103,7 @@ func TestFenceChangesNothingElse(t *testing.T) {
 
 func TestEncryptsPods(t *testing.T) {
 	for resource, want := range map[string]bool{"secrets": false, "*.apps": false, "pods": true, "*.": true, "*.*": true} {
-		n := &Node{Kubernetes: t.TempDir()}
+		n := &Node{nodecheck.Node{Kubernetes: t.TempDir()}}
 		put(t, n.Kubernetes, map[string]string{
 			"manifests/kube-apiserver.yaml": fmt.Sprintf(`kind: Pod
 spec:

@@ -30,6 +30,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
@@ -175,7 +176,7 @@ func runRecover(args []string) error {
 	if err := json.Unmarshal([]byte(args[0]), &p); err != nil {
 		return err
 	}
-	p.Node.kind, p.Node.service = p.Kind, p.Service
+	p.Node.Kind, p.Node.Service = p.Kind, p.Service
 	p.Notice = func(text command.Text) { log.Print(text) }
 	p.Etcd = func(context.Context) (*clientv3.Client, func() error, error) {
 		client, err := dial(p.Client)
@@ -291,10 +292,10 @@ func newPlane(t *testing.T, count int, disks ...string) *plane {
 			dir = disks[i]
 		}
 		url := func(port int) string { return fmt.Sprintf("http://%s:%d", host, port) }
-		n := &testNode{t: t, client: url(client), port: p.port, pods: map[string]*process{}, Node: &Node{
+		n := &testNode{t: t, client: url(client), port: p.port, pods: map[string]*process{}, Node: &Node{nodecheck.Node{
 			Member: name, Host: host, PeerURLs: []string{url(peer)}, DataDir: filepath.Join(dir, "etcd"), Kubernetes: filepath.Join(dir, "kubernetes"),
 			Health: url(metrics) + "/health", APIServer: fmt.Sprintf("%s:%d", host, api),
-		}}
+		}}}
 		put(t, n.Kubernetes, map[string]string{
 			"pki/ca.crt": string(authority.CertPEM), "pki/etcd/ca.key": string(shared), "pki/cert": string(pair.CertPEM), "pki/key": string(pair.KeyPEM),
 			"admin.conf": adminConfig,
@@ -385,7 +386,7 @@ func (n *testNode) halt() (resume func()) {
 func (n *testNode) recover(o Options) *process {
 	n.t.Helper()
 	o.Node, o.Port = n.Node, n.port
-	text, err := json.Marshal(part{Options: o, Client: n.client, Haste: n.haste, Kind: n.kind, Service: n.service})
+	text, err := json.Marshal(part{Options: o, Client: n.client, Haste: n.haste, Kind: n.Kind, Service: n.Service})
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -36,10 +36,10 @@ var errFull = incurablef("etcd refuses writes: its database space is exceeded; r
 
 // errFull returns errFull with this node's place for the setting.
 func (n *Node) errFull() error {
-	if n.host().Pod(node.Etcd) {
+	if n.Runner().Pod(node.Etcd) {
 		return errFull
 	}
-	return incurablef("etcd refuses writes: its database space is exceeded; raise quota-backend-bytes in %s", n.host().Config(node.Etcd))
+	return incurablef("etcd refuses writes: its database space is exceeded; raise quota-backend-bytes in %s", n.Runner().Config(node.Etcd))
 }
 
 func incurable(err error) bool {
@@ -109,17 +109,17 @@ func (r *run) exits(ctx context.Context, part node.Part) error {
 		r.watches[part] = w
 		go func() {
 			defer close(ended)
-			w.Watch(ctx, r.host(), part)
+			w.Watch(ctx, r.Runner(), part)
 		}()
 	}
 	if !w.Repeated(time.Now()) {
 		return nil
 	}
 	name := string(part)
-	if !r.host().Pod(part) {
-		name = r.host().System().Service()
+	if !r.Runner().Pod(part) {
+		name = r.Runner().System().Service()
 	}
-	if words := r.host().LastWords(w.since); part == node.Etcd && words != "" {
+	if words := r.Runner().LastWords(w.since); part == node.Etcd && words != "" {
 		return incurablef("%s exits again and again: %s", name, words)
 	}
 	return incurablef("%s exits again and again; its log is in %s", name, r.logPlace(part))
@@ -139,13 +139,13 @@ func (r *run) rejected(ctx context.Context, plan *Plan) error {
 	if len(plan.Members) == 1 {
 		return nil
 	}
-	for _, answer := range AskPeers(ctx, r.host(), r.PeerURLs...) {
+	for _, answer := range AskPeers(ctx, r.Runner(), r.PeerURLs...) {
 		if answer.Rejected != "" {
 			return incurablef("the other members can't accept etcd's peer certificate: %s", answer.Rejected)
 		}
 	}
 	// The check sees only this node's certificate, so it counts once etcd has had its time.
-	found := without(r.obstacles(nodecheck.FlagsKind, nodecheck.PeerNames(r.host(), plan.Members)), r.Overruled, plan.Overruled)
+	found := without(r.Own(nodecheck.PeerNames(r.Runner(), plan.Members)...), r.Overruled, plan.Overruled)
 	if len(found) > 0 && passed(&r.since.started) > r.limits.start {
 		return incurablef("%s; %s", found[0].Problem, found[0].Fix)
 	}
@@ -154,7 +154,7 @@ func (r *run) rejected(ctx context.Context, plan *Plan) error {
 
 // full reports whether etcd has the alarm NOSPACE.
 func (n *Node) full(ctx context.Context) bool {
-	reason, _ := n.health(ctx, "serializable=true") // an alarm comes with an error
+	reason, _ := n.AskHealth(ctx, "serializable=true") // an alarm comes with an error
 	return bytes.Contains(reason, []byte("NOSPACE"))
 }
 

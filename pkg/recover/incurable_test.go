@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
@@ -98,7 +99,8 @@ func TestServesAfterExits(t *testing.T) {
 // An API server that keeps exiting is no reason to give up while another one may only be slow.
 func TestOneCauseIsNotAll(t *testing.T) {
 	plan, now := &Plan{Members: []restore.Target{{Name: "a"}, {Name: "b"}}}, time.Now()
-	r := &run{Node: &Node{Member: "a"}, limits: limits{patience: time.Hour}, seen: map[string]State{"b": {}}, heard: map[string]time.Time{"b": now}}
+	r := &run{Node: &Node{nodecheck.Node{Member: "a"}}, limits: limits{patience: time.Hour}, seen: map[string]State{"b": {}},
+		heard: map[string]time.Time{"b": now}}
 	if r.noneWillAnswer(plan) {
 		t.Error("b is not waited for")
 	}
@@ -125,7 +127,7 @@ func TestProofOfOneCluster(t *testing.T) {
 			t.Errorf("%v, want %q", err, says)
 		}
 	}
-	joined := &Journal{Node: Node{kind: node.K3s}, State: State{Plan: &Plan{Members: both[:1]}}}
+	joined := &Journal{Node: Node{nodecheck.Node{Kind: node.K3s}}, State: State{Plan: &Plan{Members: both[:1]}}}
 	if err := joined.oneCluster(t.Context(), sources); err != nil {
 		t.Errorf("a server of k3s has joined by itself: %v", err)
 	}
@@ -133,7 +135,8 @@ func TestProofOfOneCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j := &Journal{Node: Node{Kubernetes: t.TempDir()}, leftOut: []OtherMember{{ListedMember: ListedMember{Name: "old", PeerURLs: listed[0].PeerURLs}}}}
+	j := &Journal{Node: Node{nodecheck.Node{Kubernetes: t.TempDir()}},
+		leftOut: []OtherMember{{ListedMember: ListedMember{Name: "old", PeerURLs: listed[0].PeerURLs}}}}
 	if problems := j.oldMembers(t.Context()); len(problems) != 1 {
 		t.Errorf("an old member runs: %q", problems)
 	}

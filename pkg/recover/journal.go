@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // Journal is what a node remembers of a recovery.
@@ -92,7 +93,7 @@ func ReadJournal(kubernetes string) (*Journal, error) {
 }
 
 func loadJournal(kubernetes string) (*Journal, error) {
-	j := &Journal{Node: Node{Kubernetes: kubernetes, Kubelet: kubeletHealth}}
+	j := &Journal{Node: Node{nodecheck.Node{Kubernetes: kubernetes, Kubelet: nodecheck.KubeletHealth}}}
 	file, err := node.Load(j.path(), &journalFile{Journal: j})
 	if file == nil {
 		return nil, err
@@ -100,7 +101,7 @@ func loadJournal(kubernetes string) (*Journal, error) {
 	if _, err := file.Kind.Host(kubernetes, file.Service); err != nil {
 		return nil, fmt.Errorf("read %s: %w", j.path(), err)
 	}
-	j.Node.kind, j.Node.service = file.Kind, file.Service
+	j.Node.Kind, j.Node.Service = file.Kind, file.Service
 	j.leftOut, j.absent, j.untold, j.formerName = file.LeftOut, file.Absent, file.Untold, file.Former
 	j.machines = file.Machines
 	return j, nil
@@ -109,15 +110,24 @@ func loadJournal(kubernetes string) (*Journal, error) {
 // Here returns the control plane node that this process runs on, and the journal of its last recovery, which is nil if
 // there was none.
 func Here() (*Node, *Journal, error) {
-	journal, err := ReadJournal(Kubernetes)
+	journal, err := ReadJournal(nodecheck.Kubernetes)
 	if err != nil {
 		return nil, nil, err
 	}
 	if journal != nil && (!journal.State.finished() || journal.State.empty()) { // the manifests may have been moved away
 		return &journal.Node, journal, nil
 	}
-	n, err := findNode()
-	return n, journal, err
+	n, err := nodecheck.ReadNode("/")
+	if err != nil {
+		return nil, journal, err
+	}
+	return &Node{*n}, journal, nil
+}
+
+// IsUnderWay reports whether the journal in a node's folder kubernetes is of a recovery that has not ended.
+func IsUnderWay(kubernetes string) (bool, error) {
+	journal, err := ReadJournal(kubernetes)
+	return journal.UnderWay(), err
 }
 
 // UnderWay reports whether the node's last recovery has not ended.
@@ -128,5 +138,5 @@ func (j *Journal) write() error {
 	if err := os.MkdirAll(j.Node.home(), 0o700); err != nil {
 		return err
 	}
-	return node.Save(j.path(), &journalFile{j, j.Node.kind, j.Node.service, j.leftOut, j.absent, j.untold, j.formerName, j.machines})
+	return node.Save(j.path(), &journalFile{j, j.Node.Kind, j.Node.Service, j.leftOut, j.absent, j.untold, j.formerName, j.machines})
 }

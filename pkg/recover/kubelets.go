@@ -41,11 +41,11 @@ type kubelets map[string][]string
 // controllers, and a pod that they create might share a volume with a stray.
 func (r *run) finish(ctx context.Context, own *State) (done bool, err error) {
 	if own.Broken != "" && r.anyReached(Done) { // another node has done it
-		return true, r.host().Release(controllerParts...)
+		return true, r.Runner().Release(controllerParts...)
 	}
 	if r.full(ctx) { // no kubelet can report
 		own.Broken = fmt.Sprintf("%v; then delete any pods with the node selector %s", r.errFull(), fenceLabel)
-		return true, r.host().Release(controllerParts...)
+		return true, r.Runner().Release(controllerParts...)
 	}
 	waited := passed(&r.since.answered)
 	switch done, err = r.unfenceAfterKubelets(ctx, waited); {
@@ -61,7 +61,7 @@ func (r *run) finish(ctx context.Context, own *State) (done bool, err error) {
 	default:
 		return false, err
 	}
-	return true, r.host().Release(controllerParts...)
+	return true, r.Runner().Release(controllerParts...)
 }
 
 func (r *run) unfenceAfterKubelets(ctx context.Context, waited time.Duration) (done bool, err error) {
@@ -75,7 +75,8 @@ func (r *run) unfenceAfterKubelets(ctx context.Context, waited time.Duration) (d
 	if done, err = r.caughtUp(ctx, client, waited); !done {
 		return false, err
 	}
-	if done, err = unfence(ctx, client, r.prefix()); !done || r.host().Pod(node.ControllerManager) {
+	done, err = unfence(ctx, client, r.prefix())
+	if !done || r.Runner().Pod(node.ControllerManager) {
 		return done, err
 	}
 	err = resign(ctx, client, r.prefix())
@@ -117,7 +118,7 @@ func (r *run) caughtUp(ctx context.Context, client *clientv3.Client, waited time
 			delete(all, r.Member)
 		}
 	}
-	if api, err := r.kubernetes(); err == nil { // the proof says why not
+	if api, err := r.Client(); err == nil { // the proof says why not
 		r.kubelets.ask(ctx, api)
 	}
 	if r.awaitsStrays(waited) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -40,7 +41,7 @@ func TestCaughtUp(t *testing.T) {
 		_, _ = fmt.Fprintf(w, `{"items":[%s]}`, strings.Join(pods, ","))
 	}))
 	defer server.Close()
-	n := &Node{Kubernetes: t.TempDir(), APIServer: server.Listener.Addr().String()}
+	n := &Node{nodecheck.Node{Kubernetes: t.TempDir(), APIServer: server.Listener.Addr().String()}}
 	put(t, n.Kubernetes, map[string]string{"admin.conf": adminConfig})
 	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
 	slow := podWith("StatefulSet", "stale", claim)
@@ -83,7 +84,8 @@ func TestCaughtUpWithoutAPIServer(t *testing.T) {
 	write(t, client, leaseKeys+"worker")
 	own := State{Broken: "no API server", Plan: &Plan{Members: []restore.Target{{Name: "a"}, {Name: "b"}}}}
 	for _, other := range []State{{}, own} {
-		r := &run{Node: &Node{Member: "a", Kubernetes: t.TempDir()}, journal: &Journal{NewRevision: 1000, State: own}, seen: map[string]State{"b": other}}
+		r := &run{Node: &Node{nodecheck.Node{Member: "a", Kubernetes: t.TempDir()}}, journal: &Journal{NewRevision: 1000, State: own},
+			seen: map[string]State{"b": other}}
 		r.Notice = func(text command.Text) { t.Errorf("it says: %s", text) }
 		if done, err := r.caughtUp(t.Context(), client, 0); err != nil || done != (other.Broken != "") {
 			t.Errorf("beside a node with the problem %q: %t, %v", other.Broken, done, err)
@@ -108,7 +110,7 @@ func TestStraysOfAnotherNode(t *testing.T) {
 
 // TestFinishWithoutEtcd: if etcd fails in the last step, the controllers are held back only for a limited time.
 func TestFinishWithoutEtcd(t *testing.T) {
-	r := &run{Node: &Node{Kubernetes: t.TempDir()}, journal: &Journal{}}
+	r := &run{Node: &Node{nodecheck.Node{Kubernetes: t.TempDir()}}, journal: &Journal{}}
 	r.Etcd = func(context.Context) (*clientv3.Client, func() error, error) { return nil, nil, io.ErrClosedPipe }
 	for _, pod := range controllerPods {
 		put(t, r.Kubernetes, map[string]string{"recover/" + pod + ".yaml": "", "manifests/other.yaml": ""})

@@ -24,7 +24,7 @@ type Look struct {
 	// Late has "etcd" if Quorum is false only because no answer came in time, and "kube-apiserver" if Answers is.
 	Late []string `json:"late,omitempty"`
 
-	Obstacles []Obstacle `json:"obstacles,omitempty"` // those that don't depend on the data or on other nodes
+	Obstacles []nodecheck.Obstacle `json:"obstacles,omitempty"` // those that don't depend on the data or on other nodes
 
 	Members  []string `json:"members,omitempty"`  // the members listed in its data
 	Revision int64    `json:"revision,omitempty"` // of its database
@@ -50,8 +50,8 @@ func (l Look) Reaches() int64 { return l.Revision + l.Logged }
 
 // Look reads what is left on this node. It changes nothing. journal may be nil.
 func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
-	quorum, etcdErr := n.askQuorum(ctx)
-	apiErr := n.answers(ctx)
+	quorum, etcdErr := n.AskQuorum(ctx)
+	apiErr := n.AskAPIServer(ctx)
 	l := Look{Node: *n, Quorum: quorum, Answers: apiErr == nil, Obstacles: n.Obstacles()}
 	if errors.Is(etcdErr, context.DeadlineExceeded) {
 		l.Late = append(l.Late, string(node.Etcd))
@@ -59,7 +59,7 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 	if errors.Is(apiErr, context.DeadlineExceeded) {
 		l.Late = append(l.Late, string(node.APIServer))
 	}
-	authority, err := os.ReadFile(n.etcdAuthority())
+	authority, err := os.ReadFile(n.EtcdCA())
 	if err != nil {
 		return l, err
 	}
@@ -78,20 +78,20 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 	if l.Lists, l.Addresses = n.lists(ctx, data), nodecheck.OwnAddresses(); err == nil {
 		l.Members, l.Revision = MemberLabels(ListedByData, l.Lists), data.Revision
 	}
-	if quota := nodecheck.QuotaOf(n.host()); quota.From != "" {
+	if quota := nodecheck.QuotaOf(n.Runner()); quota.From != "" {
 		l.Quota = quota.Limit()
 	}
 	if !journal.UnderWay() {
 		l.Obstacles = append(l.Obstacles, n.outsiders(ctx, data)...)
 	}
 	if l.Quorum && !journal.UnderWay() {
-		l.Obstacles = append(l.Obstacles, n.obstacles(nodecheck.LockKind, nodecheck.Lock(ctx, n.host()))...)
+		l.Obstacles = append(l.Obstacles, n.Own(nodecheck.Lock(ctx, n.Runner())...)...)
 	}
 	if err == nil && len(l.Members) == 1 && l.Revision < restore.DefaultBump && blank(ctx, database(n.DataDir)) {
 		l.Quorum, err = false, errBlank
 	}
 	if err == nil && !l.Quorum {
-		reason, _ := n.health(ctx, "exclude=NOSPACE&serializable=true") // etcd may be down
+		reason, _ := n.AskHealth(ctx, "exclude=NOSPACE&serializable=true") // etcd may be down
 		l.Corrupt = bytes.Contains(reason, []byte("CORRUPT"))
 		l.Term, l.Index, err = n.damage(ctx)
 		l.Logged, _ = restore.CommittedWrites(n.logOf(n.DataDir), data.Applied) // damage reports a log that can't be read

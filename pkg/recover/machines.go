@@ -21,7 +21,7 @@ import (
 )
 
 func (n *Node) machineStore(data Ranger, revision int64) MachineStore {
-	_, keys, _ := n.encryption() // what can't be decrypted is compared by its revisions
+	_, keys, _ := n.Encryption() // what can't be decrypted is compared by its revisions
 	return MachineStore{Data: data, Revision: revision, Prefix: n.prefix().of(usualPrefix), Keys: keys}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
@@ -96,7 +97,8 @@ func TestPodsAvoidWhatIsMissing(t *testing.T) {
 	t.Parallel()
 	own := etcdtest.Start(t, 1, etcdtest.Options{}).Sources()[0]
 	write(t, own.Client.Raw(), leaseKeys+"sold", leaseKeys+"slow", leaseKeys+"deleted-by-accident")
-	j := &Journal{Node: Node{Kubernetes: t.TempDir()}, State: State{Plan: &Plan{Lost: []string{"lost"}}}, NewRevision: 3} // only the last has reported
+	// only the last has reported
+	j := &Journal{Node: Node{nodecheck.Node{Kubernetes: t.TempDir()}}, State: State{Plan: &Plan{Lost: []string{"lost"}}}, NewRevision: 3}
 	j.machines.Nodes = []MachineChange{{Node: "sold", Fate: MachineLeft}, {Node: "deleted-by-accident", Fate: MachineLeft}}
 	if got := j.unfit(t.Context(), own); !slices.Equal(got, []string{"lost", "sold"}) {
 		t.Errorf("the test pod avoids %q", got)

@@ -23,7 +23,7 @@ import (
 
 // Meet tests the connections that a recovery needs between this node and the other members. Call it on all nodes at about
 // the same time. It returns as soon as they have reached each other, and at the latest when ctx ends.
-func (n *Node) Meet(ctx context.Context, members []restore.Target, port int) []Obstacle {
+func (n *Node) Meet(ctx context.Context, members []restore.Target, port int) []nodecheck.Obstacle {
 	trust, err := n.trust()
 	if err != nil { // it is among the Obstacles
 		return nil
@@ -33,7 +33,8 @@ func (n *Node) Meet(ctx context.Context, members []restore.Target, port int) []O
 		return nil
 	}
 	if err != nil {
-		return []Obstacle{n.obstacle(BusyPort, "can't wait for the other nodes: "+err.Error(), "see what uses the port: ss -ltnp sport = :"+strconv.Itoa(port))}
+		fix := "see what uses the port: ss -ltnp sport = :" + strconv.Itoa(port)
+		return n.Own(nodecheck.NewObstacle(nodecheck.BusyPortKind, "can't wait for the other nodes: "+err.Error(), fix))
 	}
 	name := cmp.Or(n.nameAmong(members), n.Member)
 	others := slices.DeleteFunc(slices.Clone(members), func(m restore.Target) bool { return m.Name == name })
@@ -41,7 +42,7 @@ func (n *Node) Meet(ctx context.Context, members []restore.Target, port int) []O
 		peers, own = newPeers(trust, port), State{Member: name}
 		heard      sync.Map
 		testing    sync.WaitGroup
-		found      = make([][]Obstacle, 2*len(others))
+		found      = make([][]nodecheck.Obstacle, 2*len(others))
 	)
 	stop := peers.serve(listener, "", func(s State) State {
 		heard.Store(s.Member, true)
@@ -60,7 +61,7 @@ func (n *Node) Meet(ctx context.Context, members []restore.Target, port int) []O
 	testing.Wait()
 	_ = deadline.Sleep(ctx, 3*meetEvery) // for the last answer to arrive
 	if len(others) > 0 {
-		found = append(found, n.obstacles(BadCertificate, nodecheck.PeerCertificates(n.host())))
+		found = append(found, n.Own(nodecheck.PeerCertificates(n.Runner())...))
 	}
 	return slices.Concat(found...)
 }
@@ -68,7 +69,7 @@ func (n *Node) Meet(ctx context.Context, members []restore.Target, port int) []O
 const meetEvery = time.Second / 10
 
 // reach asks a node until it answers. The obstacle is on that node.
-func (p *peers) reach(ctx context.Context, m restore.Target, own State) []Obstacle {
+func (p *peers) reach(ctx context.Context, m restore.Target, own State) []nodecheck.Obstacle {
 	var (
 		rejected  error
 		connected atomic.Bool
@@ -85,23 +86,23 @@ func (p *peers) reach(ctx context.Context, m restore.Target, own State) []Obstac
 		}
 	}
 	if rejected == nil && connected.Load() { // a handshake has the first large packet
-		return []Obstacle{{
-			Kind: ClosedPort, Member: m.Name,
+		return []nodecheck.Obstacle{{
+			Kind: nodecheck.PortKind, Member: m.Name,
 			Problem: "other nodes connect to it, but get no answer: either large packets are lost (MTU), or a machine is overloaded",
 			Fix:     "check the MTU; from another node, this sends it a packet of 1500 bytes: " + advice.LargePing(m.Host()),
 		}}
 	}
 	if rejected == nil {
-		return []Obstacle{closed(ClosedPort, m, strconv.Itoa(p.port))}
+		return []nodecheck.Obstacle{closed(nodecheck.PortKind, m, strconv.Itoa(p.port))}
 	}
-	return []Obstacle{{
-		Kind: BadCertificate, Member: m.Name, Problem: fmt.Sprintf("%s and this node don't accept each other: %v", own.Member, rejected),
+	return []nodecheck.Obstacle{{
+		Kind: nodecheck.CertificateKind, Member: m.Name, Problem: fmt.Sprintf("%s and this node don't accept each other: %v", own.Member, rejected),
 		Fix: "check that etcd's peer certificate is valid for the node's address, and from the same CA as the others",
 	}}
 }
 
 // reachEtcd tests the peer port of a member. Its etcd may be down, so a refused connection passes.
-func reachEtcd(ctx context.Context, m restore.Target) (found []Obstacle) {
+func reachEtcd(ctx context.Context, m restore.Target) (found []nodecheck.Obstacle) {
 	for _, text := range m.PeerURLs {
 		peer, err := url.Parse(text)
 		if err != nil || peer.Port() == "" {
@@ -115,13 +116,13 @@ func reachEtcd(ctx context.Context, m restore.Target) (found []Obstacle) {
 		if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
 			return nil
 		}
-		found = []Obstacle{closed(ClosedPeerPort, m, peer.Port())}
+		found = []nodecheck.Obstacle{closed(nodecheck.PeerPortKind, m, peer.Port())}
 	}
 	return found
 }
 
-func closed(kind ObstacleKind, m restore.Target, port string) Obstacle {
-	return Obstacle{
+func closed(kind nodecheck.ObstacleKind, m restore.Target, port string) nodecheck.Obstacle {
+	return nodecheck.Obstacle{
 		Kind: kind, Member: m.Name, Problem: "other nodes can't connect to TCP port " + port,
 		Fix: fmt.Sprintf("open that port. With firewalld: firewall-cmd --add-port=%s/tcp\nor with ufw: ufw allow %[1]s/tcp", port),
 	}

@@ -23,26 +23,26 @@ const nodesLimit = 5 * time.Second
 
 // lists returns the members according to this node's etcd, data and manifest. data is nil if it can't be read.
 func (n *Node) lists(ctx context.Context, data *snapshot.DataDir) (lists []MemberList) {
-	for _, answer := range AskPeers(ctx, n.host(), n.PeerURLs[:min(1, len(n.PeerURLs))]...) {
+	for _, answer := range AskPeers(ctx, n.Runner(), n.PeerURLs[:min(1, len(n.PeerURLs))]...) {
 		if len(answer.Members) > 0 {
 			lists = append(lists, MemberList{Source: ListedByEtcd, Members: answer.Members, Binding: true})
 		}
 	}
 	if data == nil {
-		return append(lists, ListOfManifest(n.host()))
+		return append(lists, ListOfManifest(n.Runner()))
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, nodesLimit))
 	defer cancel()
 	own, nodes := StoredMembers(ListedByData, true, data.Members, data.Version), n.nodesIn(ctx, ListedByNodes, data.Database)
-	if n.host().Pod(node.Etcd) {
-		return append(lists, own, nodes, ListOfManifest(n.host()))
+	if n.Runner().Pod(node.Etcd) {
+		return append(lists, own, nodes, ListOfManifest(n.Runner()))
 	}
-	return append(lists, own, ListOfManifest(n.host()), Hosting(nodes, own)) // last, because a Node doesn't name its member
+	return append(lists, own, ListOfManifest(n.Runner()), Hosting(nodes, own)) // last, because a Node doesn't name its member
 }
 
 // outsiders returns an obstacle for each API server that a recovery would leave running, because its node has no member.
-func (n *Node) outsiders(ctx context.Context, data *snapshot.DataDir) (found []Obstacle) {
-	if data == nil || n.host().Pod(node.Etcd) {
+func (n *Node) outsiders(ctx context.Context, data *snapshot.DataDir) (found []nodecheck.Obstacle) {
+	if data == nil || n.Runner().Pod(node.Etcd) {
 		return nil
 	}
 	limit := deadline.Scale(ctx, nodesLimit)
@@ -51,15 +51,16 @@ func (n *Node) outsiders(ctx context.Context, data *snapshot.DataDir) (found []O
 	nodes := n.nodesIn(reading, ListedByNodes, data.Database)
 	if len(nodes.Members) == 0 && errors.Is(reading.Err(), context.DeadlineExceeded) {
 		problem := fmt.Sprintf("it is not known whether an API server runs on a node without a member: the Nodes were not read from the data in %s", limit)
-		return []Obstacle{n.obstacle(nodecheck.LostKind, problem, "raise --timeout")}
+		return n.Own(nodecheck.NewObstacle(nodecheck.LostKind, problem, "raise --timeout"))
 	}
 	fix := "move the manifests of kube-apiserver, kube-controller-manager and kube-scheduler out of /etc/kubernetes/manifests, and back after the recovery"
-	if n.kind == node.K3s {
-		fix = "stop k3s, and start it again after the recovery: " + n.host().System().Stop()
+	if n.Kind == node.K3s {
+		fix = "stop k3s, and start it again after the recovery: " + n.Runner().System().Stop()
 	}
 	_, port, _ := net.SplitHostPort(n.APIServer) // apiServerAddress has joined them
 	for _, name := range Outsiders(ctx, nodes, ListOf(ListedByData, true, data.Members), port) {
-		found = append(found, Obstacle{Kind: nodecheck.LostKind, Member: name, Problem: "it has no member of etcd, so the recovery would not stop its API server", Fix: fix})
+		found = append(found, nodecheck.Obstacle{Kind: nodecheck.LostKind, Member: name,
+			Problem: "it has no member of etcd, so the recovery would not stop its API server", Fix: fix})
 	}
 	return found
 }
@@ -67,7 +68,7 @@ func (n *Node) outsiders(ctx context.Context, data *snapshot.DataDir) (found []O
 // listsOf returns the members according to a backup.
 func (n *Node) listsOf(ctx context.Context, file *snapshot.File) []MemberList {
 	own, nodes := StoredMembers(ListedByBackup, false, file.Members, file.Version), n.nodesIn(ctx, ListedByBackupNodes, file.Path)
-	if !n.host().Pod(node.Etcd) {
+	if !n.Runner().Pod(node.Etcd) {
 		nodes = Hosting(nodes, own)
 	}
 	return []MemberList{own, nodes}
@@ -98,7 +99,7 @@ func (r *run) chooseMembers(ctx context.Context, file *snapshot.File, plan *Plan
 	}
 	lists := slices.Concat(own, backup)
 	if plan.Members == nil {
-		chosen := MemberAlone(ctx, r.host(), lists, ListedMember{Name: r.Member, PeerURLs: r.PeerURLs}, r.Lost)
+		chosen := MemberAlone(ctx, r.Runner(), lists, ListedMember{Name: r.Member, PeerURLs: r.PeerURLs}, r.Lost)
 		if len(chosen.Unknown) > 0 {
 			return nil, fmt.Errorf("%w: the name or the address of the member %s is not known", ErrRefused, strings.Join(chosen.Unknown, ", "))
 		}
@@ -106,7 +107,9 @@ func (r *run) chooseMembers(ctx context.Context, file *snapshot.File, plan *Plan
 	}
 	others := CompareMembers(lists, ListOfTargets(plan.Members), r.Lost, nil)
 	for _, o := range others {
-		if name := NodeName(o.ListedMember, lists); o.Lost && !r.host().Pod(node.Etcd) && !slices.Contains(plan.Lost, name) && !plan.has(name) {
+		name := NodeName(o.ListedMember, lists)
+		named := slices.Contains(plan.Lost, name) || plan.has(name)
+		if o.Lost && !r.Runner().Pod(node.Etcd) && !named {
 			plan.Lost = append(slices.Clone(plan.Lost), name) // its kubelet is not waited for
 		}
 	}
@@ -137,7 +140,8 @@ func (j *Journal) oneCluster(ctx context.Context, sources []etcd.Source) error {
 			return fmt.Errorf("%s is in another cluster than %s", name, planned[0])
 		}
 		listed = slices.DeleteFunc(listed, func(m etcd.Member) bool {
-			return j.Node.kind == node.K3s && m.Name != "" && !m.Learner && !slices.Contains(planned, m.Name)
+			votes := m.Name != "" && !m.Learner
+			return j.Node.Kind == node.K3s && votes && !slices.Contains(planned, m.Name)
 		})
 		if has := MemberLabels(ListedByEtcd, []MemberList{ListOf(ListedByEtcd, true, listed)}); !slices.Equal(has, planned) {
 			return fmt.Errorf("%s has the members %s, not %s", name, strings.Join(has, ", "), strings.Join(planned, ", "))
@@ -152,7 +156,7 @@ func (j *Journal) oldMembers(ctx context.Context) (problems []string) {
 	if len(peers) == 0 {
 		return nil
 	}
-	answers := AskPeers(ctx, j.Node.host(), append(peers, j.Node.PeerURLs...)...)
+	answers := AskPeers(ctx, j.Node.Runner(), append(peers, j.Node.PeerURLs...)...)
 	cluster := answers[cmp.Or(j.Node.PeerURLs...)].Cluster
 	for _, o := range j.leftOut {
 		if slices.ContainsFunc(o.PeerURLs, func(peer string) bool {

@@ -287,13 +287,14 @@ func bestURLs(o OtherMember, lists []MemberList, answers PeerAnswers) []string {
 }
 
 // LeftRunning finds that a recovery would leave an etcd running, although its member is lost or has moved.
-func LeftRunning(o OtherMember) (found nodecheck.Finding, runs bool) {
+func LeftRunning(o OtherMember) (found nodecheck.Obstacle, runs bool) {
 	at := strings.Join(o.Hosts(), " or ")
+	found = nodecheck.Obstacle{Kind: nodecheck.LostKind, Member: o.Label()}
 	if o.Moved {
-		found = nodecheck.Finding{Problem: "an etcd still answers at its earlier address " + at, Fix: "stop the etcd at " + at + ", or switch that machine off"}
+		found.Problem, found.Fix = "an etcd still answers at its earlier address "+at, "stop the etcd at "+at+", or switch that machine off"
 	} else {
-		found = nodecheck.Finding{Problem: "it is named as lost, but its etcd still answers at " + at, Fix: "stop etcd for good, or switch the machine off; " +
-			"to keep that node, leave it out of --lost, and let it take part"}
+		found.Problem = "it is named as lost, but its etcd still answers at " + at
+		found.Fix = "stop etcd for good, or switch the machine off; to keep that node, leave it out of --lost, and let it take part"
 	}
 	return found, o.Reply == PeerRuns && (o.Lost || o.Moved)
 }

@@ -9,12 +9,13 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 // Nodes that were not read in time are not the same as no Nodes.
 func TestUnreadNodesAreAnObstacle(t *testing.T) {
-	n := &Node{Member: "node0", Kubernetes: t.TempDir(), kind: node.K3s}
+	n := &Node{nodecheck.Node{Member: "node0", Kubernetes: t.TempDir(), Kind: node.K3s}}
 	data := &snapshot.DataDir{Database: database(t.TempDir())}
 	if found := n.outsiders(t.Context(), data); found != nil {
 		t.Errorf("in time: %+v", found)
@@ -38,7 +39,7 @@ func TestALateEtcdIsNotKnownToBeDown(t *testing.T) {
 	} {
 		server := httptest.NewServer(test.page)
 		defer server.Close()
-		n := &Node{Member: "node0", Kubernetes: t.TempDir(), DataDir: t.TempDir(), Health: server.URL}
+		n := &Node{nodecheck.Node{Member: "node0", Kubernetes: t.TempDir(), DataDir: t.TempDir(), Health: server.URL}}
 		l, _ := n.Look(t.Context(), nil) // it has no certificates
 		if l.Quorum || !slices.Equal(l.Late, test.want) {
 			t.Errorf("%s: quorum %t, late %q", name, l.Quorum, l.Late)

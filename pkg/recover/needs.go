@@ -85,7 +85,7 @@ func (n *Node) NeedsOf(ctx context.Context, path string) (Needs, error) {
 		needs.Encrypted = append(needs.Encrypted, smallest[name])
 	}
 	if path == database(n.DataDir) {
-		if managed, ok := errors.AsType[*ManagedError](n.checkOwner(ctx, path)); ok {
+		if managed, ok := errors.AsType[*nodecheck.ManagedError](n.checkOwner(ctx, path)); ok {
 			needs.Owner = &managed.Owner
 		}
 	}
@@ -125,22 +125,22 @@ func (n *Node) CheckSurvivor(ctx context.Context, o Options) error {
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	case needs.Owner != nil && !o.OverrideOwner:
-		return &ManagedError{*needs.Owner}
+		return &nodecheck.ManagedError{Owner: *needs.Owner}
 	case len(found) > 0:
-		return &ObstacleError{found}
+		return &nodecheck.ObstacleError{Obstacles: found}
 	}
 	return nil
 }
 
 // Lacks returns an obstacle for each need that this node doesn't meet.
-func (n *Node) Lacks(needs Needs) (found []Obstacle) {
+func (n *Node) Lacks(needs Needs) (found []nodecheck.Obstacle) {
 	if needs.Size > 0 {
 		if err := n.CheckFree(needs.Size); err != nil {
-			found = append(found, n.obstacle(NoSpace, err.Error(), "free some space on the disk of "+n.DataDir))
+			found = append(found, n.Own(nodecheck.NewObstacle(nodecheck.SpaceKind, err.Error(), "free some space on the disk of "+n.DataDir))...)
 		}
 	}
 	if needs.Restored > 0 {
-		found = append(found, n.obstacles(nodecheck.QuotaKind, nodecheck.Quota(n.host(), needs.Restored))...)
+		found = append(found, n.Own(nodecheck.Quota(n.Runner(), needs.Restored)...)...)
 	}
 	mismatches := n.mismatches(context.Background(), needs.Origin) // checkOrigin asks again, with the user's timeout
 	fix := "add that key to the API server's --encryption-provider-config"
@@ -150,7 +150,7 @@ func (n *Node) Lacks(needs Needs) (found []Obstacle) {
 	readable := n.keyCheck()
 	for _, kv := range needs.Encrypted {
 		if err := readable(kv); err != nil {
-			return append(found, n.obstacle(MissingKey, err.Error(), fix))
+			return append(found, n.Own(nodecheck.NewObstacle(nodecheck.MissingKeyKind, err.Error(), fix))...)
 		}
 	}
 	return found

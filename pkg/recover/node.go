@@ -1,43 +1,19 @@
 package recover
 
 import (
-	"cmp"
-	"errors"
+	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
-// ErrUnsupported is returned on nodes that neither kubeadm nor k3s has set up.
-var ErrUnsupported = errors.New("recover supports only control plane nodes that kubeadm or k3s has set up")
-
-// ManagedError is returned if another tool manages the etcd.
-type ManagedError struct{ Owner discover.Owner }
-
-func (e *ManagedError) Error() string { return e.Owner.Kind + " manages this etcd" }
-
-// Node describes where a control plane node keeps the files that a recovery changes.
-type Node struct {
-	Member     string   `json:"member"`     // the name of its etcd member
-	Host       string   `json:"host"`       // where the other members reach it
-	PeerURLs   []string `json:"peerURLs"`   // of that member
-	DataDir    string   `json:"dataDir"`    // of etcd
-	Kubernetes string   `json:"kubernetes"` // the folder that has the journal, and kubeadm's manifests and pki
-	Health     string   `json:"health"`     // the URL where etcd reports its health
-	APIServer  string   `json:"apiServer"`  // the address of the node's own API server
-	Kubelet    string   `json:"kubelet"`    // the URL where the kubelet reports its health
-
-	LogDir string `json:"logDir,omitempty"` // of etcd's --wal-dir; empty if the log is where it usually is
-
-	kind    node.Kind    // of its Host
-	service node.Service // zero with static pods
-}
-
-const kubeletHealth = "http://127.0.0.1:10248/healthz"
+// Node is a control plane node, with the folders and the steps of a recovery.
+type Node struct{ nodecheck.Node }
 
 var (
 	controllerParts = []node.Part{node.ControllerManager, node.Scheduler}
@@ -45,26 +21,41 @@ var (
 	allParts        = append([]node.Part{node.Etcd}, clientParts...)
 )
 
-// Runner returns how this node runs its control plane. It works only on that node.
-func (n *Node) Runner() node.Host { return n.host() }
-
-// name returns the name of the node in Kubernetes.
-func (n *Node) name() string { return cmp.Or(n.service.Node, n.Member) }
+// Obstacles returns what would make any recovery fail on this node. [Node.Lacks] and [Node.Meet] find those that depend
+// on the data and on the other nodes.
+func (n *Node) Obstacles() []nodecheck.Obstacle {
+	found := n.Node.Obstacles()
+	if _, err := n.trust(); err != nil {
+		const fix = "give etcd a --peer-cert-file, a --peer-key-file and a --peer-trusted-ca-file"
+		found = append(found, n.Own(nodecheck.NewObstacle(nodecheck.CertificateKind, err.Error(), fix))...)
+	}
+	return found
+}
 
 // logPlace says where the log of a part is.
 func (n *Node) logPlace(p node.Part) string {
-	if n.host().Pod(p) {
+	if n.Runner().Pod(p) {
 		return "/var/log/pods"
 	}
-	return "the journal (" + n.host().System().Log() + ")"
+	return "the journal (" + n.Runner().System().Log() + ")"
 }
 
-func (n *Node) host() node.Host {
-	host, err := n.kind.Host(n.Kubernetes, n.service)
-	if err != nil {
-		panic(err) // ReadJournal has refused it
+// copiedAtStart returns the bytes that k3s needs to start with the data of a snapshot of this size. It copies its whole
+// data directory, which then has the old data, the new, and the snapshot.
+func (n *Node) copiedAtStart(size int64) int64 {
+	if n.Kind != node.K3s {
+		return 0
 	}
-	return host
+	room := 2 * size
+	_ = filepath.WalkDir(n.DataDir, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && !strings.Contains(path, "/recover/received/") && path != n.SnapshotPath() {
+			if info, err := entry.Info(); err == nil { // a running etcd deletes old logs
+				room += info.Size()
+			}
+		}
+		return nil
+	})
+	return room
 }
 
 // CheckFree returns an error unless etcd's disk has room for a snapshot of this size, and for the data built from it.

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
@@ -71,7 +72,7 @@ func TestInstall(t *testing.T) {
 				do   func(*Node, context.Context) error
 				want state
 			}{{(*Node).install, states[len(states)-1]}, {(*Node).reinstall, states[0]}} {
-				n := &Node{DataDir: t.TempDir()}
+				n := &Node{nodecheck.Node{DataDir: t.TempDir()}}
 				put(t, n.DataDir, from)
 				if err := os.MkdirAll(n.fresh(), 0o700); err != nil {
 					t.Fatal(err)
@@ -100,40 +101,23 @@ var (
 	allPods        = append([]string{etcdPod, apiServerPod}, controllerPods...)
 )
 
-func (n *Node) manifest(pod string) string { return n.host().Config(node.Part(pod)) }
+func (n *Node) manifest(pod string) string { return n.Runner().Config(node.Part(pod)) }
 
 // A journal without a kind of host is of static pods. One with an unknown kind must not be continued as if it were.
 func TestKindInTheJournal(t *testing.T) {
-	j := &Journal{Node: Node{Kubernetes: t.TempDir()}}
+	j := &Journal{Node: Node{nodecheck.Node{Kubernetes: t.TempDir()}}}
 	if err := j.write(); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := ReadJournal(j.Node.Kubernetes); err != nil || got.Node.host() != (node.StaticPods{Kubernetes: j.Node.Kubernetes}) {
+	if got, err := ReadJournal(j.Node.Kubernetes); err != nil || got.Node.Runner() != (node.StaticPods{Kubernetes: j.Node.Kubernetes}) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	j.Node.kind = "future"
+	j.Node.Kind = "future"
 	if err := j.write(); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := ReadJournal(j.Node.Kubernetes); err == nil || !strings.Contains(err.Error(), `"future"`) {
 		t.Errorf("with an unknown kind: %v", err)
-	}
-}
-
-func TestSecondManifest(t *testing.T) {
-	n := &Node{Kubernetes: t.TempDir()}
-	pod := func(name string) string {
-		return "{kind: Pod, spec: {containers: [{}]}, metadata: {name: " + name + "}}"
-	}
-	for _, name := range append([]string{"etcd-events", "kube-vip"}, allPods...) {
-		put(t, n.Kubernetes, map[string]string{"manifests/" + name + ".yaml": pod(name), "manifests/." + name + ".swp": pod(name)})
-	}
-	if _, err := n.readManifests(); err != nil {
-		t.Fatal(err)
-	}
-	put(t, n.Kubernetes, map[string]string{"manifests/etcd.yaml.bak": pod("etcd")})
-	if _, err := n.readManifests(); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "etcd.yaml.bak") {
-		t.Errorf("with a copy: %v", err)
 	}
 }
 
@@ -164,9 +148,9 @@ func TestAnswers(t *testing.T) {
 		})
 		server.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
 		server.StartTLS()
-		n := &Node{Kubernetes: t.TempDir(), APIServer: server.Listener.Addr().String()}
+		n := &Node{nodecheck.Node{Kubernetes: t.TempDir(), APIServer: server.Listener.Addr().String()}}
 		put(t, n.Kubernetes, map[string]string{"pki/ca.crt": string(authority.CertPEM), "admin.conf": adminConfig})
-		if err := n.answers(t.Context()); (err == nil) != want {
+		if err := n.AskAPIServer(t.Context()); (err == nil) != want {
 			t.Errorf("with status %d for the administrator: %v", toAdmin, err)
 		}
 		server.Close()

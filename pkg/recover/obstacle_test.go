@@ -24,7 +24,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
@@ -107,11 +106,11 @@ func (d *disk) find() (*Node, error) {
 	for _, name := range allPods {
 		d.write(name+".yaml", name)
 	}
-	local, err := discover.ReadNode(d.root)
+	n, err := nodecheck.ReadNode(d.root)
 	if err != nil {
 		return nil, err
 	}
-	return nodeOf(local, filepath.Join(d.root, Kubernetes))
+	return &Node{*n}, nil
 }
 
 func (d *disk) node() *Node {
@@ -138,7 +137,8 @@ func TestLayouts(t *testing.T) {
 	}
 	d := newDisk(t, authority, "node0", "10.0.0.1")
 	n := d.node()
-	if got, want := []string{n.APIServer, n.etcdAuthority(), n.authority()}, []string{"10.0.0.1:6443", d.pki + "/etcd/ca.crt", d.pki + "/ca.crt"}; !slices.Equal(got, want) {
+	if got, want := []string{n.APIServer, n.EtcdCA(), n.KubernetesCA()},
+		[]string{"10.0.0.1:6443", d.pki + "/etcd/ca.crt", d.pki + "/ca.crt"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	d.set(apiServerPod, "--bind-address=10.0.1.1")
@@ -147,7 +147,7 @@ func TestLayouts(t *testing.T) {
 		t.Errorf("the API server is at %s", got)
 	}
 	d.set(etcdPod, "--name=")
-	if _, err := d.find(); !errors.Is(err, ErrUnsupported) || !strings.HasSuffix(err.Error(), "lacks --name") {
+	if _, err := d.find(); !errors.Is(err, nodecheck.ErrUnsupported) || !strings.HasSuffix(err.Error(), "lacks --name") {
 		t.Errorf("without a name: %v", err)
 	}
 	d.write("etcd-backup.yaml", etcdPod) // it sorts before etcd.yaml
@@ -163,12 +163,12 @@ func TestAPIServerWithAnotherCA(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	d.set(apiServerPod, fmt.Sprint("--secure-port=", server.Listener.Addr().(*net.TCPAddr).Port))
-	if d.node().answers(t.Context()) == nil {
+	if d.node().AskAPIServer(t.Context()) == nil {
 		t.Error("an unknown certificate was accepted")
 	}
 	put(t, d.pki, map[string]string{"apiserver.crt": string(pair.CertPEM)})
 	d.set(apiServerPod, "--tls-cert-file=/certs/apiserver.crt")
-	if err := within(t.Context(), startTime, func() error { return d.node().answers(t.Context()) }); err != nil {
+	if err := within(t.Context(), startTime, func() error { return d.node().AskAPIServer(t.Context()) }); err != nil {
 		t.Error(err)
 	}
 }
@@ -183,17 +183,17 @@ func TestObstacles(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		change func(*disk)
-		kind   ObstacleKind
+		kind   nodecheck.ObstacleKind
 		says   string // in the problem or the fix
 	}{
 		"none":                 {change: func(*disk) {}},
 		"an external CA":       {change: func(d *disk) { d.remove("etcd/ca.key") }},
 		"not forced":           {change: func(d *disk) { d.set(etcdPod, "--force-new-cluster=false") }},
 		"the older kind":       {change: encryption(strings.Replace(registrytest.EncryptionConfig, "EncryptionConfiguration", "EncryptionConfig", 1))},
-		"forced":               {func(d *disk) { d.set(etcdPod, "--force-new-cluster") }, ForcedCluster, "delete that setting from"},
-		"an expired peer":      {func(d *disk) { d.issue("etcd/peer", certs.Expired("peer")) }, BadCertificate, "kubeadm certs renew all --cert-dir /"},
-		"an expired client":    {func(d *disk) { d.issue("client", certs.Expired("client")) }, BadCertificate, "client.crt (20"},
-		"expired, no CA's key": {func(d *disk) { d.issue("client", certs.Expired("client")); d.remove("etcd/ca.key") }, BadCertificate, "external CA"},
+		"forced":               {func(d *disk) { d.set(etcdPod, "--force-new-cluster") }, nodecheck.ForcedKind, "delete that setting from"},
+		"an expired peer":      {func(d *disk) { d.issue("etcd/peer", certs.Expired("peer")) }, nodecheck.CertificateKind, "kubeadm certs renew all --cert-dir /"},
+		"an expired client":    {func(d *disk) { d.issue("client", certs.Expired("client")) }, nodecheck.CertificateKind, "client.crt (20"},
+		"expired, no CA's key": {func(d *disk) { d.issue("client", certs.Expired("client")); d.remove("etcd/ca.key") }, nodecheck.CertificateKind, "external CA"},
 		"an expired scheduler": {func(d *disk) {
 			pair := authority.Issue(certs.Expired("scheduler"))
 			put(t, d.pki, map[string]string{"scheduler.conf": fmt.Sprintf(
@@ -201,22 +201,23 @@ func TestObstacles(t *testing.T) {
 					"users: [{name: u, user: {client-certificate-data: %s, client-key-data: %s}}]}",
 				base64.StdEncoding.EncodeToString(pair.CertPEM), base64.StdEncoding.EncodeToString(pair.KeyPEM))})
 			d.set(controllerPods[1], "--kubeconfig=/certs/scheduler.conf")
-		}, BadCertificate, "scheduler.conf (20"},
-		"a missing key":     {func(d *disk) { d.remove("etcd/server.key") }, BadCertificate, "server.key"},
-		"no key for tokens": {func(d *disk) { d.set(apiServerPod, "--service-account-signing-key-file=/certs/sa.key") }, BadCertificate, "sa.key is missing"},
+		}, nodecheck.CertificateKind, "scheduler.conf (20"},
+		"a missing key": {func(d *disk) { d.remove("etcd/server.key") }, nodecheck.CertificateKind, "server.key"},
+		"no key for tokens": {func(d *disk) { d.set(apiServerPod, "--service-account-signing-key-file=/certs/sa.key") }, nodecheck.CertificateKind,
+			"sa.key is missing"},
 		"an empty key for tokens": {func(d *disk) {
 			put(t, d.pki, map[string]string{"sa.key": ""})
 			d.set(apiServerPod, "--service-account-signing-key-file=/certs/sa.key")
-		}, BadCertificate, "sa.key: the file is empty"},
+		}, nodecheck.CertificateKind, "sa.key: the file is empty"},
 		"a damaged CA beside a good one": {func(d *disk) {
 			put(t, d.pki, map[string]string{"clients.crt": string(authority.CertPEM) + "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"})
 			d.set(apiServerPod, "--client-ca-file=/certs/clients.crt")
-		}, BadCertificate, "clients.crt"},
-		"no CA of Kubernetes": {func(d *disk) { d.remove("ca.crt") }, BadCertificate, "ca.crt is missing"},
+		}, nodecheck.CertificateKind, "clients.crt"},
+		"no CA of Kubernetes": {func(d *disk) { d.remove("ca.crt") }, nodecheck.CertificateKind, "ca.crt is missing"},
 		"a wrong clock": {func(d *disk) {
 			d.issue("etcd/server", certs.Leaf{NotBefore: time.Now().Add(time.Hour), NotAfter: time.Now().Add(2 * time.Hour)})
-		}, BadCertificate, "clock"},
-		"nothing to prove itself": {func(d *disk) { d.remove("etcd/ca.key"); d.set(etcdPod, "--peer-cert-file=") }, BadCertificate, "--peer-cert-file"},
+		}, nodecheck.CertificateKind, "clock"},
+		"nothing to prove itself": {func(d *disk) { d.remove("etcd/ca.key"); d.set(etcdPod, "--peer-cert-file=") }, nodecheck.CertificateKind, "--peer-cert-file"},
 		"an address that is gone": {func(d *disk) { d.set(etcdPod, "--listen-peer-urls=https://192.0.2.7:2380") }, nodecheck.AddressKind, "192.0.2.7, which this node doesn't have"},
 		"all addresses":           {change: func(d *disk) { d.set(etcdPod, "--listen-peer-urls=https://0.0.0.0:2380") }},
 		"data beside the volume":  {func(d *disk) { d.set(etcdPod, "--data-dir=/var/lib/etcd-from-backup") }, nodecheck.VolumeKind, "not on a hostPath volume"},
@@ -224,37 +225,26 @@ func TestObstacles(t *testing.T) {
 		"another node's certificate": {func(d *disk) {
 			d.issue("etcd/server", certs.Leaf{Names: []string{"192.0.2.7"}})
 			d.set(apiServerPod, "--etcd-servers=https://127.0.0.1:2379")
-		}, BadCertificate, "server.crt is not for the address 127.0.0.1"},
+		}, nodecheck.CertificateKind, "server.crt is not for the address 127.0.0.1"},
 		"a client of another CA": {func(d *disk) {
 			d.authority = certs.NewAuthority("other")
 			d.issue("client", certs.Leaf{})
-		}, BadCertificate, "kubeadm init phase certs apiserver-etcd-client"},
+		}, nodecheck.CertificateKind, "kubeadm init phase certs apiserver-etcd-client"},
 		"a peer certificate that no peer sees": {change: func(d *disk) { d.issue("etcd/peer", certs.Leaf{Names: []string{"192.0.2.7"}}) }},
-		"an unknown config":                    {encryption("kind: Other"), UnknownKeys, "keys.yaml"},
+		"an unknown config":                    {encryption("kind: Other"), nodecheck.EncryptionKind, "keys.yaml"},
 	} {
 		d := newDisk(t, authority, "node0", "127.0.0.1")
 		test.change(d)
-		found := slices.DeleteFunc(d.node().Obstacles(), func(o Obstacle) bool { return o.Kind == NoKubelet }) // that is about this machine
+		found := slices.DeleteFunc(d.node().Obstacles(), func(o nodecheck.Obstacle) bool { return o.Kind == nodecheck.KubeletKind }) // that is about this machine
 		if test.kind == "" && len(found) > 0 || test.kind != "" && (len(found) != 1 || found[0].Kind != test.kind || !strings.Contains(found[0].Problem+found[0].Fix, test.says)) {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}
 }
 
-func TestKubeletIsDown(t *testing.T) {
-	root := t.TempDir()
-	for _, step := range []struct {
-		file, text string
-		want       bool
-	}{{"proc/1/comm", "systemd\n", false}, {"var/lib/kubelet/config.yaml", "", true}, {"proc/7/comm", "kubelet\n", false}} {
-		if put(t, root, map[string]string{step.file: step.text}); kubeletIsDown(root) != step.want {
-			t.Errorf("with %s: want %t", step.file, step.want)
-		}
-	}
-}
-
 func TestObstacleError(t *testing.T) {
-	err := &ObstacleError{[]Obstacle{{Member: "b", Problem: "p", Fix: "f"}, {Member: "a", Problem: "p", Fix: "f"}, {Member: "a", Problem: "p", Fix: "f"}, {Member: "c", Problem: "q", Fix: "f"}}}
+	err := &nodecheck.ObstacleError{Obstacles: []nodecheck.Obstacle{{Member: "b", Problem: "p", Fix: "f"}, {Member: "a", Problem: "p", Fix: "f"},
+		{Member: "a", Problem: "p", Fix: "f"}, {Member: "c", Problem: "q", Fix: "f"}}}
 	if !errors.Is(err, ErrRefused) || err.Error() != "nothing was changed: a, b: p\nc: q" || !slices.Equal(err.Fixes(), []string{"on a, b, c, f"}) {
 		t.Errorf("%v; %q", err, err.Fixes())
 	}
@@ -328,7 +318,8 @@ func TestRejectedIsNotClosed(t *testing.T) {
 		}}}}
 		ctx, cancel := context.WithTimeout(t.Context(), 5*meetEvery/2)
 		defer cancel()
-		if found := p.reach(ctx, restore.Target{PeerURLs: []string{"https://127.0.0.1:2380"}}, State{}); len(found) != 1 || found[0].Kind != BadCertificate {
+		if found := p.reach(ctx, restore.Target{PeerURLs: []string{"https://127.0.0.1:2380"}},
+			State{}); len(found) != 1 || found[0].Kind != nodecheck.CertificateKind {
 			t.Errorf("got %+v", found)
 		}
 	})
@@ -351,7 +342,7 @@ func TestCheckSurvivor(t *testing.T) {
 	small.set(etcdPod, "--quota-backend-bytes=1000")
 	full := small.node()
 	full.DataDir, full.Health = n.DataDir, ""
-	if found, ok := errors.AsType[*ObstacleError](full.CheckSurvivor(t.Context(), Options{})); !ok || found.Obstacles[0].Kind != nodecheck.QuotaKind {
+	if found, ok := errors.AsType[*nodecheck.ObstacleError](full.CheckSurvivor(t.Context(), Options{})); !ok || found.Obstacles[0].Kind != nodecheck.QuotaKind {
 		t.Errorf("over the quota: %v", found)
 	}
 	full.DataDir = t.TempDir()
@@ -359,11 +350,11 @@ func TestCheckSurvivor(t *testing.T) {
 		t.Errorf("without data: %v", err)
 	}
 	const node = `{"kind":"Node","apiVersion":"v1","metadata":{"name":"node0","annotations":{"cluster.x-k8s.io/cluster-name":"prod"}}}`
-	if err := check(nodeKeys+"node0", node, Options{}); !errors.As(err, new(*ManagedError)) {
+	if err := check(nodeKeys+"node0", node, Options{}); !errors.As(err, new(*nodecheck.ManagedError)) {
 		t.Errorf("a node of Cluster API: %v", err)
 	}
 	err := check(secret, string(registrytest.Encrypted(t, secret, []byte("{}"))), Options{OverrideOwner: true})
-	if found, ok := errors.AsType[*ObstacleError](err); !ok || found.Obstacles[0].Kind != MissingKey {
+	if found, ok := errors.AsType[*nodecheck.ObstacleError](err); !ok || found.Obstacles[0].Kind != nodecheck.MissingKeyKind {
 		t.Errorf("without the key: %v", err)
 	}
 }
@@ -375,7 +366,7 @@ func TestMeetOnAPortInUse(t *testing.T) {
 	}
 	defer listener.Close()
 	n := newDisk(t, certs.NewAuthority("etcd"), "node0", "127.0.0.1").node()
-	if found := n.Meet(t.Context(), nil, listener.Addr().(*net.TCPAddr).Port); len(found) != 1 || found[0].Kind != BusyPort {
+	if found := n.Meet(t.Context(), nil, listener.Addr().(*net.TCPAddr).Port); len(found) != 1 || found[0].Kind != nodecheck.BusyPortKind {
 		t.Errorf("got %+v", found)
 	}
 }
@@ -438,7 +429,7 @@ func TestNeedsAndLoss(t *testing.T) {
 	}
 
 	needs, err := n.NeedsOf(t.Context(), then)
-	if found := n.Lacks(needs); err != nil || len(found) != 1 || found[0].Kind != MissingKey {
+	if found := n.Lacks(needs); err != nil || len(found) != 1 || found[0].Kind != nodecheck.MissingKeyKind {
 		t.Errorf("without keys: %+v, %v", found, err)
 	}
 	d.set(apiServerPod, "--encryption-provider-config=/certs/keys.yaml")
@@ -447,7 +438,7 @@ func TestNeedsAndLoss(t *testing.T) {
 			t.Errorf("with %.20q: %+v", config, d.node().Lacks(needs))
 		}
 	}
-	if found := n.Lacks(Needs{Size: 1 << 60}); len(found) != 1 || found[0].Kind != NoSpace {
+	if found := n.Lacks(Needs{Size: 1 << 60}); len(found) != 1 || found[0].Kind != nodecheck.SpaceKind {
 		t.Errorf("too large: %+v", found)
 	}
 }

@@ -15,8 +15,8 @@ import (
 )
 
 func (n *Node) objects(data past.Source) nodecheck.Objects {
-	_, keys, _ := n.encryption() // what can't be decrypted is not compared
-	return nodecheck.Objects{Data: data, Prefix: n.prefix().of(usualPrefix), Keys: keys, K3s: n.kind == node.K3s}
+	_, keys, _ := n.Encryption() // what can't be decrypted is not compared
+	return nodecheck.Objects{Data: data, Prefix: n.prefix().of(usualPrefix), Keys: keys, K3s: n.Kind == node.K3s}
 }
 
 // originOf returns what a snapshot or a database says about its control plane. own is false for a backup.
@@ -42,12 +42,12 @@ func (n *Node) kubeletVersions(ctx context.Context) map[string]string {
 }
 
 func (n *Node) versions(ctx context.Context, o nodecheck.Origin) nodecheck.Versions {
-	return nodecheck.Versions{Host: n.host(), Member: n.name(), Origin: o, Running: func() string { return n.runningKubernetes(ctx) }}
+	return nodecheck.Versions{Host: n.Runner(), Member: n.Name(), Origin: o, Running: func() string { return n.runningKubernetes(ctx) }}
 }
 
 // runningKubernetes returns the version of this node's API server, or "" if it doesn't answer.
 func (n *Node) runningKubernetes(ctx context.Context) string {
-	api, err := n.kubernetes()
+	api, err := n.Client()
 	if err != nil {
 		return ""
 	}
@@ -58,29 +58,28 @@ func (n *Node) runningKubernetes(ctx context.Context) string {
 	return version.GitVersion
 }
 
-func (n *Node) otherCA(o nodecheck.Origin) []nodecheck.Finding {
-	return nodecheck.OtherCA(o, n.authority(), n.file(node.APIServer, "client-ca-file"))
+func (n *Node) otherCA(o nodecheck.Origin) []nodecheck.Obstacle {
+	return nodecheck.OtherCA(o, n.KubernetesCA(), n.File(node.APIServer, "client-ca-file"))
 }
 
 // mismatches returns an obstacle for each way in which this node is not the control plane that has written some data.
-func (n *Node) mismatches(ctx context.Context, o nodecheck.Origin) []Obstacle {
+func (n *Node) mismatches(ctx context.Context, o nodecheck.Origin) []nodecheck.Obstacle {
 	identity := n.otherCA(o)
 	if identity == nil { // otherwise that says it all
-		identity = nodecheck.OtherSigner(n.host(), o)
+		identity = nodecheck.OtherSigner(n.Runner(), o)
 	}
 	other, older := n.versions(ctx, o).Other()
-	found := append(n.obstacles(nodecheck.CAKind, identity), n.obstacles(nodecheck.VersionKind, other)...)
-	found = append(found, n.obstacles(nodecheck.K3sKind, nodecheck.Bootstrap(n.service, o))...)
-	found = append(found, n.obstacles(nodecheck.FlagsKind, nodecheck.OtherPrefix(n.host(), o, n.prefix().of(usualPrefix)))...)
-	if nodes, f := n.versions(ctx, o).NewerKubelets(); older && nodes != "" {
-		found = append(found, Obstacle{Kind: nodecheck.VersionKind, Member: nodes, Problem: f.Problem, Fix: f.Fix})
+	prefix := nodecheck.OtherPrefix(n.Runner(), o, n.prefix().of(usualPrefix))
+	found := n.Own(slices.Concat(identity, other, nodecheck.Bootstrap(n.Service, o), prefix)...)
+	if kubelets := n.versions(ctx, o).NewerKubelets(); older && kubelets.Member != "" {
+		found = append(found, kubelets)
 	}
 	return found
 }
 
 // without returns the obstacles that are not of these kinds.
-func without(found []Obstacle, overruled ...[]ObstacleKind) []Obstacle {
-	return slices.DeleteFunc(found, func(o Obstacle) bool { return slices.Contains(slices.Concat(overruled...), o.Kind) })
+func without(found []nodecheck.Obstacle, overruled ...[]nodecheck.ObstacleKind) []nodecheck.Obstacle {
+	return slices.DeleteFunc(found, func(o nodecheck.Obstacle) bool { return slices.Contains(slices.Concat(overruled...), o.Kind) })
 }
 
 // checkOrigin returns a refusal if the plan's data doesn't fit this node. With --on-node, only now does each node see the
@@ -99,7 +98,7 @@ func (r *run) checkOrigin(ctx context.Context, plan *Plan) error {
 		lines, kinds = append(lines, o.Problem, "on "+o.Member+", "+o.Fix), append(kinds, string(o.Kind))
 	}
 	again := "then start again on all nodes"
-	if !slices.Contains(kinds, nodecheck.K3sKind) {
+	if !slices.Contains(kinds, string(nodecheck.K3sKind)) {
 		again += "; only if you know that it is safe to go on, add --overrule " + strings.Join(slices.Compact(kinds), ",")
 	}
 	lines = append(lines, again)

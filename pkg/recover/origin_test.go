@@ -23,7 +23,7 @@ import (
 
 func TestBackupWithoutACA(t *testing.T) {
 	t.Parallel()
-	client, n := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw(), &Node{DataDir: t.TempDir(), Kubernetes: t.TempDir()}
+	client, n := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw(), &Node{nodecheck.Node{DataDir: t.TempDir(), Kubernetes: t.TempDir()}}
 	write(t, client, namespaceKeys+"default", kubeadmKeys+"x", usualPrefix+"configmaps/kube-system/kube-root-ca.crt")
 	review, err := n.Review(t.Context(), takeSnapshot(t, client))
 	if err != nil || !strings.Contains(strings.Join(warning.Strings(review.Cautions), ""), "its CA was not compared") {
@@ -56,7 +56,7 @@ func TestOtherOrigin(t *testing.T) {
 		t.Fatal(err)
 	}
 	data, _ := os.ReadFile(file.Path)
-	n := &Node{Member: "node0", DataDir: t.TempDir(), Kubernetes: t.TempDir()}
+	n := &Node{nodecheck.Node{Member: "node0", DataDir: t.TempDir(), Kubernetes: t.TempDir()}}
 	put(t, n.DataDir, map[string]string{"recover/snapshot.db": string(data), "member/snap/db": string(data)})
 	put(t, n.Kubernetes, map[string]string{
 		"pki/ca.crt":                    string(certs.NewAuthority("new").CertPEM),
@@ -77,7 +77,7 @@ func TestOtherOrigin(t *testing.T) {
 	}
 
 	// A node that is only told the plan refuses it too. Once both are overruled, it gets as far as the key.
-	for want, overruled := range map[string][]ObstacleKind{
+	for want, overruled := range map[string][]nodecheck.ObstacleKind{
 		"--overrule ca,version": nil, "--overrule version": {nodecheck.CAKind}, "needs the encryption key": {nodecheck.CAKind, nodecheck.VersionKind},
 	} {
 		members := []restore.Target{{Name: "node0", PeerURLs: []string{"https://10.0.0.1:2380"}}}

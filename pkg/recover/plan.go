@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -22,7 +23,7 @@ type Plan struct {
 	Undoes   string           `json:"undoes,omitempty"`  // the ID of the recovery whose old data this one restores
 	GivenUp  bool             `json:"givenUp,omitempty"` // that recovery is undone because no API server answered
 
-	Overruled []ObstacleKind `json:"overruled,omitempty"` // by the user, for all nodes
+	Overruled []nodecheck.ObstacleKind `json:"overruled,omitempty"` // by the user, for all nodes
 }
 
 // yields reports whether a node that has not yet acted on its own plan adopts another node's plan. The same snapshot

@@ -12,10 +12,10 @@ import (
 )
 
 // ExamineNode is [Proposal.Examine] for what one node can find out by itself.
-func ExamineNode(ctx context.Context, n *Node, r Wish, overruled []ObstacleKind) error {
+func ExamineNode(ctx context.Context, n *Node, r Wish, overruled []nodecheck.ObstacleKind) error {
 	found := n.Obstacles()
 	if r.Snapshot == "" && !r.namesBackup() && !r.Survivor && !r.Back { // it takes part in another node's recovery
-		found = slices.Concat(found, peerObstacles(n), obstaclesOf(n, nodecheck.FlagsKind, nodecheck.Servers(ctx, n.Runner())))
+		found = slices.Concat(found, n.Own(nodecheck.PeerCertificates(n.Runner())...), n.Own(nodecheck.Servers(ctx, n.Runner())...))
 	}
 	if r.DryRun { // a real run begins with both
 		found = append(found, n.Meet(ctx, nil, r.Port)...)
@@ -56,7 +56,7 @@ func (e *SilentError) Error() string {
 
 // PlanOnNode chooses the members of the recovery that a node proposes, and checks what depends on them and on the backup.
 // backup is nil if the data is the node's own.
-func PlanOnNode(ctx context.Context, left Look, backup *Review, lost []string, overruled []ObstacleKind) (p NodeCall, err error) {
+func PlanOnNode(ctx context.Context, left Look, backup *Review, lost []string, overruled []nodecheck.ObstacleKind) (p NodeCall, err error) {
 	host, lists := left.Runner(), left.Lists
 	found := slices.Clone(left.Obstacles)
 	if backup != nil {
@@ -73,30 +73,19 @@ func PlanOnNode(ctx context.Context, left Look, backup *Review, lost []string, o
 	if outside := Unhosted(p.Members, lists); host.System().Plain() && len(outside) > 0 && !slices.Contains(overruled, nodecheck.LostKind) {
 		return p, &node.ByHandError{System: host.System(), Err: fmt.Errorf("%w: no control plane node has the address of %s", ErrRefused, strings.Join(outside, " or "))}
 	}
-	if len(chosen.Silent) > 0 && !slices.Contains(overruled, ClosedPeerPort) {
+	if len(chosen.Silent) > 0 && !slices.Contains(overruled, nodecheck.PeerPortKind) {
 		return p, &SilentError{chosen.Silent}
 	}
 	for _, o := range p.Others {
 		if f, runs := LeftRunning(o); runs {
-			found = append(found, Obstacle{Kind: nodecheck.LostKind, Member: o.Label(), Problem: f.Problem, Fix: f.Fix})
+			found = append(found, f)
 		}
 	}
 	if len(p.Members) > 1 {
-		found = append(found, peerObstacles(&left.Node)...)
+		found = append(found, left.Own(nodecheck.PeerCertificates(host)...)...)
 	}
-	found = append(found, obstaclesOf(&left.Node, nodecheck.FlagsKind, nodecheck.Servers(ctx, host), nodecheck.Peers(ctx, host, MemberTargets(p.Members)))...)
+	found = slices.Concat(found, left.Own(nodecheck.Servers(ctx, host)...), left.Own(nodecheck.Peers(ctx, host, MemberTargets(p.Members))...))
 	return p, RefuseObstacles(found, overruled)
-}
-
-func peerObstacles(n *Node) []Obstacle {
-	return obstaclesOf(n, BadCertificate, nodecheck.PeerCertificates(n.Runner()))
-}
-
-func obstaclesOf(n *Node, kind ObstacleKind, findings ...[]nodecheck.Finding) (found []Obstacle) {
-	for _, f := range slices.Concat(findings...) {
-		found = append(found, Obstacle{Kind: kind, Member: n.Member, Problem: f.Problem, Fix: f.Fix})
-	}
-	return found
 }
 
 // QuestionOnNode returns what a person must agree to on one node. There is no question if the node only takes part in a

@@ -9,11 +9,12 @@ import (
 	"slices"
 	"testing"
 
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 func TestExamineNode(t *testing.T) {
-	n := &Node{Host: "127.0.0.1", DataDir: t.TempDir(), Kubernetes: t.TempDir()}
+	n := &Node{nodecheck.Node{Host: "127.0.0.1", DataDir: t.TempDir(), Kubernetes: t.TempDir()}}
 	pki := filepath.Join(n.Kubernetes, "pki", "etcd")
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err := errors.Join(err, os.MkdirAll(pki, 0o700), os.WriteFile(filepath.Join(pki, "ca.key"), []byte("-----BEGIN KEY-----\na2V5\n-----END KEY-----\n"), 0o600)); err != nil {
@@ -21,7 +22,7 @@ func TestExamineNode(t *testing.T) {
 	}
 	defer listener.Close()
 	examine := func(o Options) error {
-		return ExamineNode(t.Context(), n, Wish{Options: o, DryRun: true}, Uncertain())
+		return ExamineNode(t.Context(), n, Wish{Options: o, DryRun: true}, nodecheck.Uncertain())
 	}
 	if err := examine(Options{}); err != nil {
 		t.Error(err)
@@ -30,7 +31,7 @@ func TestExamineNode(t *testing.T) {
 		t.Errorf("a survivor without data: %v", err)
 	}
 	err = examine(Options{Port: listener.Addr().(*net.TCPAddr).Port})
-	if found, ok := errors.AsType[*ObstacleError](err); !ok || found.Obstacles[0].Kind != BusyPort {
+	if found, ok := errors.AsType[*nodecheck.ObstacleError](err); !ok || found.Obstacles[0].Kind != nodecheck.BusyPortKind {
 		t.Errorf("a port in use: %v", err)
 	}
 }
@@ -38,7 +39,7 @@ func TestExamineNode(t *testing.T) {
 // A recovery must not stop this node and then wait for a machine that is gone.
 func TestPlanOnNodeWithASilentMember(t *testing.T) {
 	own := ListedMember{Name: "a", PeerURLs: []string{"https://127.0.0.1:1"}}
-	left := Look{Node: Node{Member: own.Name, PeerURLs: own.PeerURLs, Kubernetes: t.TempDir()}}
+	left := Look{Node: Node{nodecheck.Node{Member: own.Name, PeerURLs: own.PeerURLs, Kubernetes: t.TempDir()}}}
 	left.Lists = []MemberList{{Source: ListedByData, Binding: true, Members: []ListedMember{
 		own, {Name: "down", PeerURLs: []string{"https://127.0.0.1:2"}}, {Name: "gone", PeerURLs: []string{"https://127.0.0.1:99999"}}, // it can't be dialed
 	}}}
@@ -46,10 +47,10 @@ func TestPlanOnNodeWithASilentMember(t *testing.T) {
 	if silent, ok := errors.AsType[*SilentError](err); !ok || !slices.Equal(silent.Members, []string{"gone"}) {
 		t.Errorf("it ends with %v", err)
 	}
-	if p, err := PlanOnNode(t.Context(), left, nil, []string{"gone"}, []ObstacleKind{BadCertificate}); err != nil || len(p.Members) != 2 {
+	if p, err := PlanOnNode(t.Context(), left, nil, []string{"gone"}, []nodecheck.ObstacleKind{nodecheck.CertificateKind}); err != nil || len(p.Members) != 2 {
 		t.Errorf("named as lost: %v, %v", p.Members, err)
 	}
-	if p, err := PlanOnNode(t.Context(), left, nil, nil, Uncertain()); err != nil || len(p.Members) != 3 {
+	if p, err := PlanOnNode(t.Context(), left, nil, nil, nodecheck.Uncertain()); err != nil || len(p.Members) != 3 {
 		t.Errorf("overruled: %v, %v", p.Members, err)
 	}
 }

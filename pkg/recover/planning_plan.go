@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -82,16 +83,16 @@ func Propose(ctx context.Context, nodes []*Remote, r Wish, archive *ArchiveSourc
 	return p, err
 }
 
-// CheckOwner returns a [ManagedError] if another tool manages the control plane. owner may be nil.
+// CheckOwner returns a [nodecheck.ManagedError] if another tool manages the control plane. owner may be nil.
 func CheckOwner(owner *discover.Owner, override bool) error {
 	if owner == nil || !owner.Managed || override {
 		return nil
 	}
-	return &ManagedError{Owner: *owner}
+	return &nodecheck.ManagedError{Owner: *owner}
 }
 
-// Examine returns a [ObstacleError] if something on the nodes would make the recovery fail.
-func (p *Proposal) Examine(ctx context.Context, overruled []ObstacleKind) error {
+// Examine returns a [nodecheck.ObstacleError] if something on the nodes would make the recovery fail.
+func (p *Proposal) Examine(ctx context.Context, overruled []nodecheck.ObstacleKind) error {
 	found, err := Examine(ctx, p.jobs)
 	var names []string
 	for _, n := range p.nodes {
@@ -104,13 +105,13 @@ func (p *Proposal) Examine(ctx context.Context, overruled []ObstacleKind) error 
 	return RefuseObstacles(found.Obstacles, overruled)
 }
 
-// RefuseObstacles returns a [ObstacleError] unless the user has overruled all obstacles.
-func RefuseObstacles(found []Obstacle, overruled []ObstacleKind) error {
-	found = slices.DeleteFunc(slices.Clone(found), func(o Obstacle) bool { return slices.Contains(overruled, o.Kind) })
+// RefuseObstacles returns a [nodecheck.ObstacleError] unless the user has overruled all obstacles.
+func RefuseObstacles(found []nodecheck.Obstacle, overruled []nodecheck.ObstacleKind) error {
+	found = slices.DeleteFunc(slices.Clone(found), func(o nodecheck.Obstacle) bool { return slices.Contains(overruled, o.Kind) })
 	if len(found) == 0 {
 		return nil
 	}
-	return &ObstacleError{Obstacles: found}
+	return &nodecheck.ObstacleError{Obstacles: found}
 }
 
 // Loss returns what a snapshot or the old data changes in the newest data, by resource. It is nil for other sources,

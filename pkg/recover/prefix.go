@@ -20,7 +20,7 @@ func (p keyPrefix) of(usual string) string {
 	return string(p) + strings.TrimPrefix(usual, usualPrefix)
 }
 
-// prefix returns the prefix of this node's API server. findNode has refused settings that can't be read.
+// prefix returns the prefix of this node's API server. The reader of the node has refused settings that can't be read.
 func (n *Node) prefix() keyPrefix {
-	return keyPrefix(input.KeyPrefix(n.host().Setting(node.APIServer, "etcd-prefix")))
+	return keyPrefix(input.KeyPrefix(n.Runner().Setting(node.APIServer, "etcd-prefix")))
 }

@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 func TestAnotherPrefix(t *testing.T) {
 	t.Parallel()
-	n := &Node{Kubernetes: t.TempDir()}
+	n := &Node{nodecheck.Node{Kubernetes: t.TempDir()}}
 	put(t, n.Kubernetes, map[string]string{"manifests/kube-apiserver.yaml": manifest(t, apiServerPod, "--etcd-prefix=tenants/a/")})
 	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
 	write(t, client, "/tenants/a/namespaces/kube-system")
@@ -33,7 +34,7 @@ func TestAnotherPrefixThanThatOfTheDataIsAnObstacle(t *testing.T) {
 	write(t, client, "/registry/namespaces/kube-system")
 	file, nodes := takeSnapshot(t, client), map[string]*Node{}
 	for _, prefix := range []string{"/registry", "registry/", "/kubernetes"} {
-		nodes[prefix] = &Node{Kubernetes: t.TempDir()}
+		nodes[prefix] = &Node{nodecheck.Node{Kubernetes: t.TempDir()}}
 		put(t, nodes[prefix].Kubernetes, map[string]string{"manifests/kube-apiserver.yaml": manifest(t, apiServerPod, "--etcd-prefix="+prefix)})
 	}
 	for source, reader := range nodes {

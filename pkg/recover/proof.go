@@ -21,7 +21,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/hashes"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -58,12 +57,14 @@ func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, err
 		p.Problems = append(p.Problems, err.Error())
 	}
 	p.Problems = append(p.Problems, j.oldMembers(ctx)...)
-	_ = within(ctx, startTime, func() error { return j.Node.answers(ctx) }) // the test pod shows what is wrong
+	_ = within(ctx, startTime, func() error { return j.Node.AskAPIServer(ctx) }) // the test pod shows what is wrong
 	if j.State.Bare {
 		p.Problems = append(p.Problems, j.Node.awaitControllers(ctx, startTime, pullTime)...)
 	}
-	client, err := j.Node.kubernetes()
-	if err == nil {
+	client, err := j.Node.Client()
+	if err != nil {
+		err = fmt.Errorf("no pod was created to test Kubernetes: %w", err)
+	} else {
 		p.Node, err = schedule(ctx, client.Pods(metav1.NamespaceSystem), time.Minute, j.State.Bare, j.unfit(ctx, members[0])...)
 	}
 	if err != nil {
@@ -114,16 +115,6 @@ func (p *Proof) compareOnce(ctx context.Context, members []etcd.Source) error {
 	}
 	slices.Sort(p.Members)
 	return nil
-}
-
-// kubernetes returns a client of this node's own API server.
-func (n *Node) kubernetes() (coreclient.CoreV1Interface, error) {
-	config, err := input.RESTConfig("https://"+n.APIServer, n.host().Keys().Admin)
-	if err != nil {
-		return nil, fmt.Errorf("no pod was created to test Kubernetes: %w", err)
-	}
-	config.Timeout, config.QPS, config.Burst = 10*time.Second, 200, 200
-	return coreclient.NewForConfig(config)
 }
 
 // schedule creates a pod, waits until the scheduler has chosen a node for it, and deletes it. No container starts.

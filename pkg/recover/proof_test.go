@@ -17,6 +17,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 func TestCompare(t *testing.T) {
@@ -144,7 +145,7 @@ func TestMissing(t *testing.T) {
 	for key, kind := range later {
 		etcdtest.Put(t, client, key, object+`"spec":{"type":"`+kind+`"}}`)
 	}
-	j := &Journal{Node: Node{DataDir: t.TempDir()}}
+	j := &Journal{Node: Node{nodecheck.Node{DataDir: t.TempDir()}}}
 	old, err := os.ReadFile(takeSnapshot(t, client))
 	if err != nil {
 		t.Fatal(err)
@@ -173,7 +174,7 @@ func TestARebuiltNodesFirstRequestIsNotPending(t *testing.T) {
 		etcdtest.Put(t, client, requestKeys+name, `{"kind":"Any","apiVersion":"v1","spec":{`+spec+`},"status":{}}`)
 	}
 	for bare, want := range map[bool][]string{true: {"serving", "worker"}, false: {"first", "serving", "worker"}} {
-		j := &Journal{Node: Node{Member: "new", DataDir: t.TempDir()}, State: State{Bare: bare}}
+		j := &Journal{Node: Node{nodecheck.Node{Member: "new", DataDir: t.TempDir()}}, State: State{Bare: bare}}
 		var p Proof
 		if err := j.missing(t.Context(), client, &p); err != nil || !slices.Equal(p.Pending, want) {
 			t.Errorf("rebuilt: %t: %q, %v, want %q", bare, p.Pending, err, want)

@@ -16,11 +16,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
-
-// Kubernetes is the folder in which kubeadm keeps a node's manifests and certificates.
-const Kubernetes = "/etc/kubernetes"
 
 // DefaultPort is the port on which the nodes of a recovery reach each other.
 const DefaultPort = 2378
@@ -35,7 +33,7 @@ var (
 	// ErrPartial is returned for the snapshot of an additional etcd, such as the one for Events.
 	ErrPartial = errors.New("this backup has no namespaces, so it is not from the main etcd")
 	// ErrRefused is returned when a node can't take part. It wraps the reason, and nothing was stopped.
-	ErrRefused = errors.New("nothing was changed")
+	ErrRefused = nodecheck.ErrRefused
 	// ErrReturned is returned when the nodes have gone back to the old data.
 	ErrReturned = errors.New("the recovery was given up; the old data is back")
 	// ErrNoOldData is returned when there is no recovery that could be undone.
@@ -71,7 +69,7 @@ type Options struct {
 	// OverrideOwner restores the data although another tool manages the control plane.
 	OverrideOwner bool
 	// Overruled are the kinds of obstacles that the user goes on in spite of.
-	Overruled []ObstacleKind `json:",omitempty"`
+	Overruled []nodecheck.ObstacleKind `json:",omitempty"`
 	// GiveUpAfter is how long the control plane may be stopped before the nodes go back to the old data.
 	GiveUpAfter time.Duration
 	Back        bool // go back now

@@ -17,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -529,7 +530,7 @@ func TestUndoWithoutOldData(t *testing.T) {
 // TestSaysOnce: a step that keeps failing doesn't flood the screen.
 func TestSaysOnce(t *testing.T) {
 	own := State{Plan: &Plan{}, Phase: Serving}
-	r := &run{Node: &Node{Kubernetes: t.TempDir()}, journal: &Journal{State: own}} // it has no manifest to start
+	r := &run{Node: &Node{nodecheck.Node{Kubernetes: t.TempDir()}}, journal: &Journal{State: own}} // it has no manifest to start
 	var said []string
 	r.Notice = func(text command.Text) { said = append(said, text.String()) }
 	for range 5 {
@@ -543,7 +544,7 @@ func TestSaysOnce(t *testing.T) {
 // TestOutvotedWhileItStops: a node that had begun to stop etcd, in order to give up, starts it again.
 func TestOutvotedWhileItStops(t *testing.T) {
 	own := State{Plan: &Plan{}, Phase: Serving}
-	r := &run{Options: Options{Notice: func(command.Text) {}}, Node: &Node{Kubernetes: t.TempDir()}, journal: &Journal{State: own}}
+	r := &run{Options: Options{Notice: func(command.Text) {}}, Node: &Node{nodecheck.Node{Kubernetes: t.TempDir()}}, journal: &Journal{State: own}}
 	put(t, r.Kubernetes, map[string]string{"recover/etcd.yaml": "", "manifests/kube-apiserver.yaml": ""})
 	if r.do(t.Context(), StartAPIServer, own); !exists(r.manifest(etcdPod)) {
 		t.Error("etcd stays stopped")

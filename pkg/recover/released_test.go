@@ -20,12 +20,12 @@ func TestReleasedJournals(t *testing.T) {
 				len(j.leftOut) == 1 && j.leftOut[0].Name == "node2" && j.leftOut[0].Lost
 		},
 		"service-under-way": func(j *Journal) bool {
-			return j.UnderWay() && j.State.Phase == Stopped && j.Node.kind == node.EtcdService &&
-				j.Node.service.Distro == distro.Kubespray && j.Node.service.Unit == "etcd.service"
+			ofKubespray := j.Node.Kind == node.EtcdService && j.Node.Service.Distro == distro.Kubespray && j.Node.Service.Unit == "etcd.service"
+			return j.UnderWay() && j.State.Phase == Stopped && ofKubespray
 		},
 		"k3s-renamed": func(j *Journal) bool {
-			return j.UnderWay() && j.Node.kind == node.K3s && j.formerName == "node0-aece5e54" &&
-				j.Node.service.Flags[node.Etcd]["name"] == "node0-ad58aef2"
+			renamed := j.formerName == "node0-aece5e54" && j.Node.Service.Flags[node.Etcd]["name"] == "node0-ad58aef2"
+			return j.UnderWay() && j.Node.Kind == node.K3s && renamed
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 
 // This part of the package starts a recovery on all control plane nodes from another machine, and follows it.
 //
-// It needs only a root [Shell] on each node: by SSH, or through a pod. [OpenNodes] copies this program there, and looks at
+// It needs only a root [node.Shell] on each node: by SSH, or through a pod. [OpenNodes] copies this program there, and looks at
 // what is left. A pure function chooses a [RemoteJob] for each node, and [RunOnNodes] starts them. From then on the nodes don't need
 // the caller: they work as if a person had started package recover on each. [ServeCaller] is the nodes' side.
 
@@ -37,21 +37,6 @@ const remoteAnswerLimit = 3 * time.Minute
 // workLimit is how long a node may be silent. It takes the longest to verify a large backup on a slow disk.
 const workLimit = 30 * time.Minute
 
-// Shell runs a script as root on one node. stdin may be nil.
-type Shell func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error
-
-// SSH returns a Shell that uses the system's ssh with its configuration, which also verifies the host's key.
-func SSH(destination string) Shell { return Shell(node.SSH(destination)) }
-
-// Target is a way to access a node.
-type Target struct {
-	Name  string // for messages
-	Host  string // the address that its member must have, if that is known: names repeat in other clusters
-	Shell Shell
-	// Parallel means that the shell never asks the user anything, so it may be opened together with others.
-	Parallel bool
-}
-
 // Remote is a control plane node that has answered.
 type Remote struct {
 	Look
@@ -72,7 +57,7 @@ type Remote struct {
 // OpenNodes copies this program to each target that doesn't have it, and looks at the node. program is the file to copy; by
 // default the running one. It returns the nodes that have answered, the one with the newest data first, and why the
 // others have not.
-func OpenNodes(ctx context.Context, targets []Target, program string, notice func(string)) (nodes []*Remote, failed []error) {
+func OpenNodes(ctx context.Context, targets []node.Target, program string, notice func(string)) (nodes []*Remote, failed []error) {
 	own, err := node.ProgramFinder{Notice: notice}.Load(ctx, program, nil)
 	if err != nil {
 		return nil, []error{err}
@@ -81,14 +66,10 @@ func OpenNodes(ctx context.Context, targets []Target, program string, notice fun
 }
 
 // OpenNodesWith is [OpenNodes] for a program that is already loaded.
-func OpenNodesWith(ctx context.Context, targets []Target, own *node.Binary, notice func(string)) (nodes []*Remote, failed []error) {
-	var all []node.Target
-	for _, t := range targets {
-		all = append(all, node.Target{Name: t.Name, Shell: node.Shell(t.Shell), Parallel: t.Parallel})
-	}
-	nodes = make([]*Remote, len(all))
-	failed = own.Install(ctx, all, Program, notice, func(i int) error {
-		n := &Remote{shell: all[i].Shell}
+func OpenNodesWith(ctx context.Context, targets []node.Target, own *node.Binary, notice func(string)) (nodes []*Remote, failed []error) {
+	nodes = make([]*Remote, len(targets))
+	failed = own.Install(ctx, targets, Program, notice, func(i int) error {
+		n := &Remote{shell: targets[i].Shell}
 		if err := n.ask(ctx, request{Op: opLook}, n); err != nil {
 			return err
 		}

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
@@ -22,7 +23,7 @@ import (
 
 // TestToolChangesLeaveRoomForEtcd sends changes that are larger than the disk.
 func TestToolChangesLeaveRoomForEtcd(t *testing.T) {
-	node := &Node{DataDir: needs.SmallDisk(t, "48m"), Kubernetes: t.TempDir()}
+	node := &Node{nodecheck.Node{DataDir: needs.SmallDisk(t, "48m"), Kubernetes: t.TempDir()}}
 	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
 	etcdtest.Put(t, client, "k", "")
 	stream, err := client.Snapshot(t.Context())

@@ -14,12 +14,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
 func TestReceive(t *testing.T) {
 	client := etcdtest.Start(t, 1, etcdtest.Options{}).Open(0).Raw()
-	node := &Node{DataDir: t.TempDir(), Kubernetes: t.TempDir()}
+	node := &Node{nodecheck.Node{DataDir: t.TempDir(), Kubernetes: t.TempDir()}}
 	sent := func(last error, records ...segment.Record) []byte {
 		stream, err := client.Snapshot(t.Context())
 		if err != nil {

@@ -23,7 +23,7 @@ const meetLimit = 20 * time.Second
 
 // NodeFindings are what the nodes have found out about their jobs in advance.
 type NodeFindings struct {
-	Obstacles []Obstacle
+	Obstacles []nodecheck.Obstacle
 	Others    []OtherMember // the members that a source lists, and that are left out
 	Size      int64         // about that of the restored database; 0 if it is not known
 
@@ -31,7 +31,7 @@ type NodeFindings struct {
 }
 
 // Obstacles returns those that [Examine] finds.
-func Obstacles(ctx context.Context, jobs []RemoteJob) ([]Obstacle, error) {
+func Obstacles(ctx context.Context, jobs []RemoteJob) ([]nodecheck.Obstacle, error) {
 	found, err := Examine(ctx, jobs)
 	return found.Obstacles, err
 }
@@ -47,7 +47,7 @@ func Examine(ctx context.Context, jobs []RemoteJob) (f NodeFindings, err error) 
 	}
 	for _, o := range f.Others {
 		if found, runs := LeftRunning(o); runs {
-			f.Obstacles = append(f.Obstacles, Obstacle{Kind: nodecheck.LostKind, Member: o.Label(), Problem: found.Problem, Fix: found.Fix})
+			f.Obstacles = append(f.Obstacles, found)
 		}
 	}
 	found, err := f.examineAll(ctx, jobs)
@@ -79,13 +79,13 @@ func askOthers(ctx context.Context, jobs []RemoteJob) ([]OtherMember, error) {
 }
 
 // examineAll returns the obstacles on the nodes of the jobs, and sets f.Size and f.Machines.
-func (f *NodeFindings) examineAll(ctx context.Context, jobs []RemoteJob) ([]Obstacle, error) {
+func (f *NodeFindings) examineAll(ctx context.Context, jobs []RemoteJob) ([]nodecheck.Obstacle, error) {
 	var needs Needs
 	if err := jobs[0].node.ask(ctx, request{Op: opNeeds, Job: &jobs[0]}, &needs); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrRefused, jobs[0].node.Member, err)
 	}
 	if needs.Owner != nil && !jobs[0].OverrideOwner {
-		return nil, &ManagedError{Owner: *needs.Owner}
+		return nil, &nodecheck.ManagedError{Owner: *needs.Owner}
 	}
 	needs.Restored = cmp.Or(jobs[0].size, needs.Restored)
 	f.Size, f.Machines = needs.Restored, needs.Machines
@@ -95,24 +95,24 @@ func (f *NodeFindings) examineAll(ctx context.Context, jobs []RemoteJob) ([]Obst
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, remoteAnswerLimit))
 	defer cancel()
-	found := make([][]Obstacle, len(jobs))
+	found := make([][]nodecheck.Obstacle, len(jobs))
 	failed := node.Each(jobs, func(i int, job RemoteJob) error {
 		if err := job.node.call(ctx, request{Op: opExamine, Job: &job}, bytes.NewReader(text), &found[i]); err != nil {
 			return fmt.Errorf("%w: %s: %w", ErrRefused, job.node.Member, err)
 		}
 		return nil
 	})
-	var all []Obstacle
+	var all []nodecheck.Obstacle
 	met := slices.Concat(found...)
 	for _, job := range jobs {
 		met = append(met, job.node.Obstacles...)
 	}
 	for i, job := range jobs {
 		// A node that can't listen can't be reached either, or another program answers in its place.
-		all = slices.Concat(all, job.node.Obstacles, slices.DeleteFunc(found[i], func(o Obstacle) bool {
-			return slices.ContainsFunc(met, func(b Obstacle) bool {
-				busy := b.Kind == BusyPort && (o.Kind == ClosedPort || o.Kind == BadCertificate)
-				gone := b.Kind == nodecheck.AddressKind && (o.Kind == ClosedPort || o.Kind == ClosedPeerPort)
+		all = slices.Concat(all, job.node.Obstacles, slices.DeleteFunc(found[i], func(o nodecheck.Obstacle) bool {
+			return slices.ContainsFunc(met, func(b nodecheck.Obstacle) bool {
+				busy := b.Kind == nodecheck.BusyPortKind && (o.Kind == nodecheck.PortKind || o.Kind == nodecheck.CertificateKind)
+				gone := b.Kind == nodecheck.AddressKind && (o.Kind == nodecheck.PortKind || o.Kind == nodecheck.PeerPortKind)
 				return b.Member == o.Member && (busy || gone)
 			})
 		}))
@@ -121,7 +121,7 @@ func (f *NodeFindings) examineAll(ctx context.Context, jobs []RemoteJob) ([]Obst
 }
 
 // examine is the node's side of Obstacles.
-func examine(ctx context.Context, n *Node, job *RemoteJob, in io.Reader) ([]Obstacle, error) {
+func examine(ctx context.Context, n *Node, job *RemoteJob, in io.Reader) ([]nodecheck.Obstacle, error) {
 	var needs Needs
 	if err := json.NewDecoder(in).Decode(&needs); err != nil {
 		return nil, fmt.Errorf("read the request: %w", err)
@@ -137,10 +137,7 @@ func examine(ctx context.Context, n *Node, job *RemoteJob, in io.Reader) ([]Obst
 	defer cancel()
 	found = append(found, n.Meet(ctx, job.Members, job.Port)...)
 	ctx = context.WithoutCancel(ctx) // the meeting may have used up the time, and each of these has its own limit
-	for _, f := range append(nodecheck.Servers(ctx, n.Runner()), nodecheck.Peers(ctx, n.Runner(), job.Members)...) {
-		found = append(found, Obstacle{Kind: nodecheck.FlagsKind, Member: n.Member, Problem: f.Problem, Fix: f.Fix})
-	}
-	return found, nil
+	return slices.Concat(found, n.Own(nodecheck.Servers(ctx, n.Runner())...), n.Own(nodecheck.Peers(ctx, n.Runner(), job.Members)...)), nil
 }
 
 // LossOf returns what the jobs change in the data of the first one's node, by resource.

@@ -10,10 +10,11 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // answering returns the job of a node with fixed answers.
-func answering(needs Needs, found ...Obstacle) RemoteJob {
+func answering(needs Needs, found ...nodecheck.Obstacle) RemoteJob {
 	return RemoteJob{node: &Remote{shell: func(_ context.Context, script string, _ io.Reader, out io.Writer) error {
 		if strings.Contains(script, opNeeds) {
 			return json.NewEncoder(out).Encode(needs)
@@ -23,7 +24,7 @@ func answering(needs Needs, found ...Obstacle) RemoteJob {
 }
 
 func TestManagedSurvivor(t *testing.T) {
-	job, managed := answering(Needs{Owner: &discover.Owner{Managed: true}}), new(ManagedError)
+	job, managed := answering(Needs{Owner: &discover.Owner{Managed: true}}), new(nodecheck.ManagedError)
 	if _, err := Obstacles(t.Context(), []RemoteJob{job}); !errors.As(err, &managed) {
 		t.Errorf("got %v", err)
 	}
@@ -34,14 +35,15 @@ func TestManagedSurvivor(t *testing.T) {
 }
 
 func TestBusyPortIsNamedOnce(t *testing.T) {
-	busy, expired := Obstacle{Kind: BusyPort, Member: "a"}, Obstacle{Kind: BadCertificate, Member: "a", Problem: "expired"}
+	busy, expired := nodecheck.Obstacle{Kind: nodecheck.BusyPortKind, Member: "a"},
+		nodecheck.Obstacle{Kind: nodecheck.CertificateKind, Member: "a", Problem: "expired"}
 	jobs := []RemoteJob{
 		answering(Needs{}, busy),
-		answering(Needs{}, Obstacle{Kind: BadCertificate, Member: "a"}),
-		answering(Needs{}, Obstacle{Kind: ClosedPort, Member: "a"}),
+		answering(Needs{}, nodecheck.Obstacle{Kind: nodecheck.CertificateKind, Member: "a"}),
+		answering(Needs{}, nodecheck.Obstacle{Kind: nodecheck.PortKind, Member: "a"}),
 	}
-	jobs[0].node.Obstacles = []Obstacle{expired}
-	if got, err := Obstacles(t.Context(), jobs); err != nil || !slices.Equal(got, []Obstacle{expired, busy}) {
+	jobs[0].node.Obstacles = []nodecheck.Obstacle{expired}
+	if got, err := Obstacles(t.Context(), jobs); err != nil || !slices.Equal(got, []nodecheck.Obstacle{expired, busy}) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // code names a sentinel between a node and its caller. Nodes save codes with a job's result, so they never change.
@@ -32,7 +33,7 @@ var sentinels = []struct {
 	{"late", ErrLate, "it was too late to give up", ""},
 	{"other", ErrOther, "another recovery is under way", ""},
 	{"quorum", ErrQuorum, "etcd has a quorum: there is nothing to recover from", ""},
-	{"unsupported", ErrUnsupported, "recover supports only", ""},
+	{"unsupported", nodecheck.ErrUnsupported, "recover supports only", ""},
 	{"no-old-data", ErrNoOldData, "there is nothing to undo", ""},
 	{"locked", lock.ErrHeld, oldRefused, "members are locked"},
 	{"no-etcd", errNoEtcd, "no etcd found", ""},
@@ -88,7 +89,7 @@ func (f failure) causes() (causes []error) {
 	return causes
 }
 
-// withCodes adds to the error of a [Shell] the sentinels that the node has named in its last line of output.
+// withCodes adds to the error of a [node.Shell] the sentinels that the node has named in its last line of output.
 func withCodes(err error, lastLine []byte) error {
 	var f failure
 	if json.Unmarshal(lastLine, &f) != nil || f.Codes == nil {

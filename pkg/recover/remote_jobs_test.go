@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -77,7 +78,7 @@ func TestJobs(t *testing.T) {
 		var nodes []*Remote
 		for _, m := range members {
 			nodes = append(nodes, &Remote{Look: Look{
-				Node: Node{Member: m.Name}, Members: []string{"a", "b", "c"}, Revision: 1000, Term: 2, Index: 1200,
+				Node: Node{nodecheck.Node{Member: m.Name}}, Members: []string{"a", "b", "c"}, Revision: 1000, Term: 2, Index: 1200,
 				State: State{Plan: last, Phase: Done}, Undoable: last.ID,
 			}})
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
 func TestStartLead(t *testing.T) {
@@ -65,11 +66,11 @@ func TestLeftBehind(t *testing.T) {
 func TestOpenInParallel(t *testing.T) {
 	for parallel, want := range map[bool]time.Duration{true: time.Second, false: 3 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			target, began := Target{Parallel: parallel, Shell: func(context.Context, string, io.Reader, io.Writer) error {
+			target, began := node.Target{Parallel: parallel, Shell: func(context.Context, string, io.Reader, io.Writer) error {
 				time.Sleep(time.Second)
 				return io.ErrClosedPipe
 			}}, time.Now()
-			if _, failed := OpenNodes(t.Context(), []Target{target, target, target}, "", nil); len(failed) != 3 || time.Since(began) != want {
+			if _, failed := OpenNodes(t.Context(), []node.Target{target, target, target}, "", nil); len(failed) != 3 || time.Since(began) != want {
 				t.Errorf("parallel %t: %v after %s", parallel, failed, time.Since(began))
 			}
 		})

@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // The files of a job.
@@ -214,7 +215,7 @@ func lead(ctx context.Context, job *RemoteJob) leadAnswer {
 
 // planned reports whether the journal has a plan other than the one with this ID.
 func planned(after string) bool {
-	journal, _ := ReadJournal(Kubernetes) // the job reports why it can't be read
+	journal, _ := ReadJournal(nodecheck.Kubernetes) // the job reports why it can't be read
 	return journal != nil && journal.State.Plan != nil && journal.State.Plan.ID != after
 }
 
@@ -246,7 +247,7 @@ func work(ctx context.Context, do Work) error {
 	if err != nil {
 		r.failure = remoteFailed(err)
 	}
-	if journal, _ := ReadJournal(Kubernetes); err != nil && job.Node != nil && !journal.UnderWay() {
+	if journal, _ := ReadJournal(nodecheck.Kubernetes); err != nil && job.Node != nil && !journal.UnderWay() {
 		_ = os.Remove(job.Node.SnapshotPath()) // a refusal leaves nothing behind
 		_ = os.Remove(filepath.Dir(job.Node.SnapshotPath()))
 	}

@@ -29,7 +29,7 @@ func TestAnOldBuildOnANodeIsRefused(t *testing.T) {
 			_, err := io.WriteString(out, answer+"\n")
 			return err
 		}
-		nodes, failed := OpenNodesWith(t.Context(), []Target{{Name: "node0", Shell: shell}}, program, func(string) {})
+		nodes, failed := OpenNodesWith(t.Context(), []node.Target{{Name: "node0", Shell: shell}}, program, func(string) {})
 		err := errors.Join(failed...)
 		if errors.Is(err, errOldBuild) != refused || (len(nodes) == 0) != refused {
 			t.Errorf("the answer %s gives %d nodes and the error %v", look, len(nodes), err)

@@ -22,7 +22,7 @@ func (n *Node) nameAmong(members []restore.Target) (name string) {
 		switch {
 		case m.Name == n.Member:
 			return m.Name
-		case n.kind == node.K3s && slices.Equal(m.PeerURLs, n.PeerURLs):
+		case n.Kind == node.K3s && slices.Equal(m.PeerURLs, n.PeerURLs):
 			name = m.Name
 		}
 	}
@@ -34,7 +34,7 @@ func (r *run) takeName(plan *Plan) error {
 	name := r.nameAmong(plan.Members)
 	if distro.NodeOfMember(name) != distro.NodeOfMember(r.Member) { // k3s would remove the member with the other Node
 		return fmt.Errorf("%w: the recovery has %s at this node's address, but this is %s; give it up with recover undo --on-node on the node of %s, and use --ssh",
-			ErrRefused, name, r.name(), plan.From)
+			ErrRefused, name, r.Name(), plan.From)
 	}
 	if r.journal.State.Phase >= Serving { // the data in place has the present name
 		r.journal.formerName = ""
@@ -42,7 +42,7 @@ func (r *run) takeName(plan *Plan) error {
 	if name != r.Member {
 		r.stopWatching()
 		r.journal.formerName = cmp.Or(r.journal.formerName, r.Member)
-		r.Member, r.service.Flags[node.Etcd]["name"], r.journal.Node.Member = name, name, name
+		r.Member, r.Service.Flags[node.Etcd]["name"], r.journal.Node.Member = name, name, name
 	}
 	return nil
 }
@@ -68,7 +68,7 @@ func (r *run) giveNameBack() error {
 // startedAnew reports whether the data of this server of k3s is that of a cluster which has replaced an earlier one. Its
 // revision then says nothing about the earlier one's.
 func (n *Node) startedAnew(ctx context.Context) bool {
-	founded := nodecheck.K3sFounded(n.host().System())
+	founded := nodecheck.K3sFounded(n.Runner().System())
 	if founded.IsZero() {
 		return false
 	}

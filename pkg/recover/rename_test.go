@@ -10,6 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node/nodetest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
@@ -23,8 +24,9 @@ func hearing(t *testing.T, kind node.Kind, name string) *run {
 	needs.Linux(t, "the paths of a node")
 	root := t.TempDir()
 	nodetest.NewSystemd(t, root).Control("stop", "k3s.service")
-	n := &Node{Member: ownName, PeerURLs: []string{"https://10.0.0.1:2380"}, DataDir: root + "/server/db/etcd", Kubernetes: root + Kubernetes, kind: kind}
-	n.service = node.Service{
+	n := &Node{nodecheck.Node{Member: ownName, PeerURLs: []string{"https://10.0.0.1:2380"}, DataDir: root + "/server/db/etcd",
+		Kubernetes: root + nodecheck.Kubernetes, Kind: kind}}
+	n.Service = node.Service{
 		Distro: distro.K3s, Unit: "k3s.service", File: root + "/etc/config.yaml", DataDir: n.DataDir, Flags: map[node.Part]map[string]string{node.Etcd: {"name": ownName}},
 	}
 	put(t, n.DataDir, map[string]string{"name": ownName})
@@ -50,7 +52,7 @@ func TestAServerTakesItsPlannedNameAndGivesItBack(t *testing.T) {
 		}
 	}
 	wantName(ownName, nil)
-	_, err = r.host().Hold(allParts...)
+	_, err = r.Runner().Hold(allParts...)
 	wantName(plannedName, err)
 	_, err = r.goBack(t.Context(), &State{Phase: Prepared})
 	wantName(ownName, err)
@@ -71,7 +73,7 @@ func TestStartedAnew(t *testing.T) {
 	r, server := hearing(t, node.K3s, plannedName), etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client, created := server.Open(0).Raw(), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	etcdtest.Put(t, client, namespaceKeys+"kube-system", `{"apiVersion":"v1","kind":"Namespace","metadata":{"creationTimestamp":"2026-01-01T00:00:00Z"}}`)
-	manifests := r.host().System().Manifests()
+	manifests := r.Runner().System().Manifests()
 	put(t, manifests, map[string]string{"rolebindings.yaml": ""})
 	if err := errors.Join(os.MkdirAll(filepath.Dir(database(r.DataDir)), 0o700), os.Rename(takeSnapshot(t, client), database(r.DataDir))); err != nil {
 		t.Fatal(err)

@@ -13,7 +13,6 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
@@ -42,7 +41,7 @@ func (n *testNode) wanted() map[string]string {
 	wanted := u.Wanted() // once, because a start may come at any time
 	if !u.runs && wanted {
 		u.Runs(0) // from here on, a stop waits
-		u.onlyEtcd = exists(n.service.File + ".d/zz-kubectl-etcd.yaml")
+		u.onlyEtcd = exists(n.Service.File + ".d/zz-kubectl-etcd.yaml")
 	}
 	u.runs = wanted
 	for _, pod := range u.pods {
@@ -86,7 +85,7 @@ func servicePlane(t *testing.T, kind node.Kind, count int) *plane {
 				t.Error(err)
 			}
 		}
-		n.kind, n.service, n.unit = kind, service, u
+		n.Kind, n.Service, n.unit = kind, service, u
 		n.wanted()
 		n.mu.Unlock()
 	}
@@ -132,7 +131,7 @@ func TestServices(t *testing.T) {
 				t.Errorf("the API server has found the scheduler's lease as %v, %v", then, err)
 			}
 			for _, n := range p.nodes {
-				if j, err := ReadJournal(n.Kubernetes); err != nil || j.Node.kind != kind || j.Node.service.Unit != n.service.Unit {
+				if j, err := ReadJournal(n.Kubernetes); err != nil || j.Node.Kind != kind || j.Node.Service.Unit != n.Service.Unit {
 					t.Errorf("%s has the journal %+v, %v", n.Member, j, err)
 				}
 				if left, _ := filepath.Glob(n.unit.Root + "/etc/*.d"); left != nil || len(files(t, n.unit.Root+"/etc/systemd")) > 0 {
@@ -156,11 +155,11 @@ func TestK3sWithoutItsData(t *testing.T) {
 		"etc/rancher/k3s/config.yaml": "cluster-init: true\nnode-ip: 10.0.0.1\nhttps-listen-port: 8443\nkube-apiserver-arg: [etcd-prefix=/own]\n",
 	})
 	find := func() (*Node, error) {
-		local, err := discover.ReadNode(root)
+		n, err := nodecheck.ReadNode(root)
 		if err != nil {
-			t.Fatal(err)
+			return nil, err
 		}
-		return nodeOf(local, filepath.Join(root, Kubernetes))
+		return &Node{*n}, nil
 	}
 	n, err := find()
 	if err != nil {

@@ -18,11 +18,11 @@ const startTime = time.Minute
 
 // serve waits until this node's etcd serves the restored data and takes a write, and corrects the restored state.
 func (r *run) serve(ctx context.Context, own *State) (done bool, err error) {
-	if err := r.host().Release(node.Etcd); err != nil {
+	if err := r.Runner().Release(node.Etcd); err != nil {
 		return false, err
 	}
 	exits := r.exits(ctx, node.Etcd)
-	if !r.healthy(ctx) {
+	if !r.HasQuorum(ctx) {
 		if exits != nil {
 			return r.noEtcd(own, exits)
 		}
@@ -61,16 +61,16 @@ func (r *run) noEtcd(own *State, why error) (done bool, err error) {
 		return true, nil
 	case over && r.inUse():
 		own.Broken = fmt.Sprintf("etcd does not work on %s; check the kubelet there, and etcd's log in /var/log/pods", r.Member)
-		if !r.host().Pod(node.Etcd) {
-			own.Broken = fmt.Sprintf("etcd does not work on %s; read its log there: %s", r.Member, r.host().System().Log())
+		if !r.Runner().Pod(node.Etcd) {
+			own.Broken = fmt.Sprintf("etcd does not work on %s; read its log there: %s", r.Member, r.Runner().System().Log())
 		}
 		if own.Cause != "" {
 			own.Broken = fmt.Sprintf("etcd does not work on %s: %s", r.Member, own.Cause)
 		}
 		own.Phase = Answering
-		return true, r.host().Release(node.APIServer)
-	case why == nil && waited > r.limits.start && !r.host().Pod(node.Etcd):
-		return false, fmt.Errorf("etcd does not work yet: check that %s runs, and its log in %s", r.service.Unit, r.logPlace(node.Etcd))
+		return true, r.Runner().Release(node.APIServer)
+	case why == nil && waited > r.limits.start && !r.Runner().Pod(node.Etcd):
+		return false, fmt.Errorf("etcd does not work yet: check that %s runs, and its log in %s", r.Service.Unit, r.logPlace(node.Etcd))
 	case why == nil && waited > r.limits.start && own.Bare:
 		return false, errors.New("etcd does not work yet: check that the container runtime runs and can pull its image; the kubelet's log says why: journalctl -u kubelet")
 	case why == nil && waited > r.limits.start:
@@ -83,10 +83,10 @@ func (r *run) noEtcd(own *State, why error) (done bool, err error) {
 // impossible, the recovery ends without one, so that another one can follow.
 func (r *run) startAPIServer(ctx context.Context, own *State) (done bool, err error) {
 	r.say(sayAPI)
-	if err := r.host().Release(node.Etcd, node.APIServer); err != nil { // etcd is held if this node was about to vote Back
+	if err := r.Runner().Release(node.Etcd, node.APIServer); err != nil { // etcd is held if this node was about to vote Back
 		return false, err
 	}
-	why := r.answers(ctx)
+	why := r.AskAPIServer(ctx)
 	if why == nil {
 		return true, nil
 	}
@@ -144,7 +144,7 @@ func (r *run) offerOld(ctx context.Context, plan *Plan) {
 // giveUpAgain offers this node's old data once more, after an attempt that failed because a node was away. It returns
 // false if the API server has been repaired since: then the restored data may be in use, and stays.
 func (r *run) giveUpAgain(ctx context.Context) bool {
-	why := r.answers(ctx)
+	why := r.AskAPIServer(ctx)
 	if why == nil {
 		r.repaired, r.idle = true, ""
 		return false

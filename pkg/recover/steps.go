@@ -94,7 +94,7 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 			return false, err
 		}
 		s.Phase = Started
-		return true, r.host().Release(node.Etcd)
+		return true, r.Runner().Release(node.Etcd)
 	case Serve:
 		return r.serve(ctx, s)
 	case VoteForward:
@@ -193,7 +193,7 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	}
 	built, err := restore.NewPlan(file, restore.Options{
 		Members: plan.Members, Only: r.Member, DataDir: r.fresh(), Token: plan.ID,
-		Bump: restore.DefaultBump, HighestKnown: known, ClearAlarms: true, TargetVersion: r.etcdVersion(ctx), Consume: discard != nil,
+		Bump: restore.DefaultBump, HighestKnown: known, ClearAlarms: true, TargetVersion: r.EtcdVersion(ctx), Consume: discard != nil,
 	})
 	if err != nil {
 		return "", err
@@ -205,7 +205,7 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	if err := r.fits(plan); err != nil {
 		return "", err
 	}
-	if err := r.host().Claim(r.DataDir); err != nil {
+	if err := r.Runner().Claim(r.DataDir); err != nil {
 		return "", err
 	}
 	r.mu.Lock()
@@ -221,7 +221,7 @@ func (r *run) fits(plan *Plan) error {
 	if err != nil || plan.GivenUp {
 		return err
 	}
-	if found := nodecheck.Quota(r.host(), size); len(found) > 0 {
+	if found := nodecheck.Quota(r.Runner(), size); len(found) > 0 {
 		return refusal{fmt.Errorf("%s; %s", found[0].Problem, found[0].Fix)}
 	}
 	return nil

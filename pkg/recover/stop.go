@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"strings"
 	"syscall"
 	"time"
@@ -34,38 +33,39 @@ func (r *run) stop(ctx context.Context) (done bool, err error) {
 // halt holds parts, and kills them if the kubelet doesn't: one that has not reached an API server since it started stops no
 // pod. If the kubelet is dead, they are left alone, because nothing would start them again.
 func (r *run) halt(ctx context.Context, held *time.Time, parts ...node.Part) (done bool, err error) {
-	if done, err = r.host().Hold(parts...); done || err != nil {
+	done, err = r.Runner().Hold(parts...)
+	if done || err != nil {
 		*held = time.Time{}
 		return done, err
 	}
 	if passed(held) < kubeletTime {
 		return false, nil
 	}
-	if !r.host().Pod(parts[0]) {
-		r.say("%s has not stopped; killing it", r.service.Unit)
-		return false, r.host().Kill(parts...)
+	if !r.Runner().Pod(parts[0]) {
+		r.say("%s has not stopped; killing it", r.Service.Unit)
+		return false, r.Runner().Kill(parts...)
 	}
-	if _, err := get(ctx, http.DefaultClient, r.Kubelet); err != nil {
+	if err := r.AskKubelet(ctx); err != nil {
 		return false, fmt.Errorf("%w: %w", errNoKubelet, err)
 	}
 	r.say("the kubelet has not stopped %s; killing what still runs", strings.Trim(fmt.Sprint(parts), "[]"))
-	return false, r.host().Kill(parts...)
+	return false, r.Runner().Kill(parts...)
 }
 
 // killLate kills pods that have started although they are held. A kubelet may still start a pod just after its manifest is
 // gone, most likely after a restart of the node.
 func (n *Node) killLate(phase Phase) error {
 	if phase > Stopped { // etcd has the new data
-		return n.host().Kill(clientParts...)
+		return n.Runner().Kill(clientParts...)
 	}
-	return n.host().Kill(allParts...)
+	return n.Runner().Kill(allParts...)
 }
 
 // killDrained kills an API server that no longer accepts requests. It would wait for its watches, which never end, until
 // the kubelet kills it half a minute later. One that still listens is left alone: its kubelet may be dead, and then
 // nothing would start it again.
 func (r *run) killDrained(ctx context.Context) error {
-	if !r.host().Pod(node.APIServer) { // it is one process with etcd
+	if !r.Runner().Pod(node.APIServer) { // it is one process with etcd
 		return nil
 	}
 	connection, err := (&net.Dialer{Timeout: deadline.Scale(ctx, time.Second)}).DialContext(ctx, "tcp", r.APIServer)
@@ -79,5 +79,5 @@ func (r *run) killDrained(ctx context.Context) error {
 	if passed(&r.since.closed) < drainTime {
 		return nil
 	}
-	return r.host().Kill(node.APIServer)
+	return r.Runner().Kill(node.APIServer)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // withoutKubelet returns a node on which one pod runs, and never ends by itself.
@@ -19,7 +20,7 @@ func withoutKubelet(t *testing.T, pod string) (*run, *process) {
 	if runtime.GOOS != "linux" {
 		t.Skip("processes are found in /proc")
 	}
-	r := &run{Options: Options{Notice: func(command.Text) {}}, Node: &Node{Kubernetes: t.TempDir()}, journal: &Journal{}}
+	r := &run{Options: Options{Notice: func(command.Text) {}}, Node: &Node{nodecheck.Node{Kubernetes: t.TempDir()}}, journal: &Journal{}}
 	idle := []string{controllerPods[0], r.Kubernetes}
 	for _, pod := range allPods {
 		put(t, r.Kubernetes, map[string]string{"manifests/" + pod + ".yaml": manifest(t, "ended"), "recover/journal.json": ""})
@@ -118,7 +119,7 @@ func TestStartedLate(t *testing.T) {
 	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Stopped}); err != nil || etcd.endsWithin(time.Second) {
 		t.Fatalf("it was killed although it is not held: %v", err)
 	}
-	if _, err := r.host().Hold(allParts...); err != nil {
+	if _, err := r.Runner().Hold(allParts...); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Started}); err != nil || etcd.endsWithin(time.Second) {

@@ -30,8 +30,8 @@ type trust struct {
 }
 
 func (n *Node) trust() (trust, error) {
-	shared, noKey := sharedConfig(n.host().Keys().Shared)
-	member, noCertificate := memberConfig(n.file(node.Etcd, "peer-trusted-ca-file"), n.file(node.Etcd, "peer-cert-file"), n.file(node.Etcd, "peer-key-file"))
+	shared, noKey := sharedConfig(n.Runner().Keys().Shared)
+	member, noCertificate := memberConfig(n.File(node.Etcd, "peer-trusted-ca-file"), n.File(node.Etcd, "peer-cert-file"), n.File(node.Etcd, "peer-key-file"))
 	if noKey != nil && noCertificate != nil {
 		return trust{}, fmt.Errorf("this node can't prove itself to the others: read the key of etcd's CA: %w; read etcd's peer certificate: %w", noKey, noCertificate)
 	}

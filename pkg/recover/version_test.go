@@ -8,6 +8,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -26,7 +27,7 @@ func TestOlderEtcd(t *testing.T) {
 		t.Fatal(err)
 	}
 	for image, want := range map[string]string{"etcd:3.6.4-0@sha256:00": "3.6.0", "etcd:v3.5.9": "", "host:5000/etcd": file.Contents.StorageVersion} {
-		r := &run{Node: &Node{Member: "node0", DataDir: t.TempDir(), Kubernetes: t.TempDir()}, journal: &Journal{}}
+		r := &run{Node: &Node{nodecheck.Node{Member: "node0", DataDir: t.TempDir(), Kubernetes: t.TempDir()}}, journal: &Journal{}}
 		data, _ := os.ReadFile(file.Path)
 		put(t, r.DataDir, map[string]string{"recover/snapshot.db": string(data)})
 		put(t, r.Kubernetes, map[string]string{"manifests/etcd.yaml": "kind: Pod\nspec: {containers: [{image: '" + image + "'}]}", "manifests/kube-apiserver.yaml": manifest(t, apiServerPod)})

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
@@ -247,7 +248,7 @@ func awaitPhase(t *testing.T, n *cluster.Node, phase recover.Phase, limit time.D
 		t.Fatal(err)
 	}
 	for deadline := time.Now().Add(limit); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
-		if j, _ := recover.ReadJournal(root + recover.Kubernetes); j != nil && j.State.Plan != nil && j.State.Phase >= phase {
+		if j, _ := recover.ReadJournal(root + nodecheck.Kubernetes); j != nil && j.State.Plan != nil && j.State.Phase >= phase {
 			return j.State.Phase
 		}
 	}

@@ -252,7 +252,7 @@ var PlainRules = rules{
 	is(registry.ErrUnknownFormat, "update this program, and delete nothing: a newer Kubernetes may have written the value"),
 	is(registry.ErrDamaged, "choose an earlier moment; see whether etcd has damaged values now: %s", command.New(command.Cluster, "health", "--deep")),
 	is(registry.ErrNoKeys, "copy the file from a control plane node again, and pass the copy: %s", rerun.Set("--encryption-config", rerun.File)),
-	is(recover.ErrUnsupported, "do the steps by hand: %s", recoveryByHand),
+	is(nodecheck.ErrUnsupported, "do the steps by hand: %s", recoveryByHand),
 	is(recover.ErrQuorum, "to go back to an earlier state, name a backup: %s", command.New(command.Nothing, "recover", "--on-node", "FILE")),
 	is(recover.ErrOther, "see what this node takes part in: %s; to end that: %s",
 		command.New(command.Nothing, "recover", "status", "--on-node"), command.New(command.Nothing, "recover", "undo", "--on-node")),

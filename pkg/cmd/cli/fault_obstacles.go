@@ -11,13 +11,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // obstacleHints is the rule for what a command has found on the nodes in advance.
 func obstacleHints(f Failure) (hints []command.Text) {
-	err, ok := errors.AsType[*recover.ObstacleError](f.Err)
+	err, ok := errors.AsType[*nodecheck.ObstacleError](f.Err)
 	if !ok {
 		return nil
 	}
@@ -35,22 +34,22 @@ func obstacleHints(f Failure) (hints []command.Text) {
 	switch {
 	case f.given("--on-node"): // a fix may be for another node
 		hints = append(hints, command.Textf("then run this again here: %s", SameAgain))
-	case slices.Contains(kinds, nodecheck.VersionKind) && !f.given("--ssh"):
+	case slices.Contains(kinds, string(nodecheck.VersionKind)) && !f.given("--ssh"):
 		hints = append(hints, command.Textf("Kubernetes may be down after that, so go on by SSH: %s", rerun.Set("--ssh", rerun.Login)))
 	default:
 		hints = append(hints, command.Textf("then run this again: %s", SameAgain))
 	}
-	if slices.Contains(kinds, nodecheck.CAKind) && !f.given("--rebuild") {
+	if slices.Contains(kinds, string(nodecheck.CAKind)) && !f.given("--rebuild") {
 		rebuild := rerun.Add("--rebuild").Without("--yes", "--lost")
 		if !f.given("--on-node") {
 			rebuild = rebuild.Set("--ssh", rerun.Login)
 		}
 		hints = append(hints, command.Textf("or, if these machines were set up anew, run kubeadm reset on them, and rebuild on one: %s", rebuild))
 	}
-	if slices.Contains(kinds, string(recover.ClosedPort)) || slices.Contains(kinds, string(recover.BusyPort)) {
+	if slices.Contains(kinds, string(nodecheck.PortKind)) || slices.Contains(kinds, string(nodecheck.BusyPortKind)) {
 		hints = append(hints, command.Textf("or use a port that is open and free: %s", rerun.Set("--port", rerun.Port)))
 	}
-	certain := slices.ContainsFunc(err.Obstacles, func(o recover.Obstacle) bool { return !slices.Contains(recover.Uncertain(), o.Kind) })
+	certain := slices.ContainsFunc(err.Obstacles, func(o nodecheck.Obstacle) bool { return !slices.Contains(nodecheck.Uncertain(), o.Kind) })
 	if !certain && strings.Contains(f.path, " recover") {
 		for _, typed := range f.flags.Typed.Flags { // what was overruled must stay so
 			if typed[0] == "--overrule" {

@@ -4,14 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // A restart is overruled although its check is right.
 func TestOverruleHintFitsARestart(t *testing.T) {
 	s, _, _ := testSession(nil)
-	hints := s.Explain(&recover.ObstacleError{Obstacles: []recover.Obstacle{{Kind: node.RestartObstacle}}}, "kubectl etcd recover").Hints
+	hints := s.Explain(&nodecheck.ObstacleError{Obstacles: []nodecheck.Obstacle{{Kind: nodecheck.RestartKind}}}, "kubectl etcd recover").Hints
 	if got := hints[len(hints)-1]; !strings.Contains(got, "--overrule restart") || strings.Contains(got, "wrong") {
 		t.Errorf("the hint is %q", got)
 	}
@@ -20,7 +19,7 @@ func TestOverruleHintFitsARestart(t *testing.T) {
 // The old manifests may stop Kubernetes, so pods won't reach the nodes again.
 func TestWayBackGoesOnBySSH(t *testing.T) {
 	s, _, _ := testSession(nil)
-	hints := s.Explain(&recover.ObstacleError{Obstacles: []recover.Obstacle{{Kind: "version", Member: "node0", Fix: "copy"}}}, "kubectl etcd recover").Hints
+	hints := s.Explain(&nodecheck.ObstacleError{Obstacles: []nodecheck.Obstacle{{Kind: "version", Member: "node0", Fix: "copy"}}}, "kubectl etcd recover").Hints
 	if got := strings.Join(hints, "\n"); !strings.Contains(got, "--ssh") || !strings.Contains(got, "--overrule version") {
 		t.Errorf("the hints are %q", got)
 	}
@@ -28,7 +27,7 @@ func TestWayBackGoesOnBySSH(t *testing.T) {
 
 func TestOtherCALeadsToTheRebuild(t *testing.T) {
 	s, _, _ := testSession(nil)
-	hints := s.Explain(&recover.ObstacleError{Obstacles: []recover.Obstacle{{Kind: "ca", Member: "node0", Fix: "check"}}}, "kubectl etcd recover").Hints
+	hints := s.Explain(&nodecheck.ObstacleError{Obstacles: []nodecheck.Obstacle{{Kind: "ca", Member: "node0", Fix: "check"}}}, "kubectl etcd recover").Hints
 	if got := strings.Join(hints, "\n"); !strings.Contains(got, "--rebuild") || !strings.Contains(got, "--overrule ca") {
 		t.Errorf("the hints are %q", got)
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -60,11 +61,11 @@ func NewRolloutCommand(s *cli.Session) *cobra.Command {
 			case observeArgument:
 				return serveObservation(c.Context(), s)
 			case rollout.WorkArgument:
-				return rollout.Work(c.Context())
+				return rollout.Work(c.Context(), recover.IsUnderWay)
 			case rollout.TunnelArgument:
 				return rollout.Tunnel(c.Context(), s.In, s.Out)
 			}
-			return rollout.Serve(c.Context(), s.In, s.Out)
+			return rollout.Serve(c.Context(), s.In, s.Out, recover.IsUnderWay)
 		},
 	}
 }

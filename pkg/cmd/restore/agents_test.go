@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
@@ -68,7 +69,7 @@ func TestStateWithoutTheAgents(t *testing.T) {
 	// A node compares with its data. If that is lost, the archive is asked.
 	for _, dataDir := range []string{dir, t.TempDir()} {
 		s, out, _ := clitest.NewSession(nil)
-		o := &recoverOptions{Session: s, Options: recover.Options{Node: &recover.Node{DataDir: dataDir}}, source: restoreOptions{
+		o := &recoverOptions{Session: s, Options: recover.Options{Node: &recover.Node{Node: nodecheck.Node{DataDir: dataDir}}}, source: restoreOptions{
 			Target: cli.NewTarget(s), now: time.Now, outDir: t.TempDir(), ArchiveFlags: cli.ArchiveFlags{Location: archive}, momentFlags: momentFlags{toRevision: then.Header.Revision},
 		}}
 		if err := o.complete(nil); err != nil {

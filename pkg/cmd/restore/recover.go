@@ -17,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -64,7 +65,7 @@ type recoverOptions struct {
 
 	onlyLooks bool // this is recover status
 	overrule  []string
-	overruled []recover.ObstacleKind // overrule, parsed
+	overruled []nodecheck.ObstacleKind // overrule, parsed
 
 	rebuild rebuildFlags
 	ssh     cli.SSHHosts
@@ -161,11 +162,11 @@ func (o *recoverOptions) run(ctx context.Context) error {
 		return err
 	}
 	for _, name := range o.overrule {
-		switch kind := recover.ObstacleKind(name); {
-		case slices.Contains(recover.Uncertain(), kind):
+		switch kind := nodecheck.ObstacleKind(name); {
+		case slices.Contains(nodecheck.Uncertain(), kind):
 			o.overruled = append(o.overruled, kind)
 		case name != archiveCheck:
-			return cli.RunThis(cli.Usagef("--overrule %q is not one of %q", name, append(recover.Uncertain(), archiveCheck)), rerun.Set("--overrule", rerun.Choice))
+			return cli.RunThis(cli.Usagef("--overrule %q is not one of %q", name, append(nodecheck.Uncertain(), archiveCheck)), rerun.Set("--overrule", rerun.Choice))
 		}
 	}
 	o.Overruled = o.overruled
@@ -187,7 +188,7 @@ func (o *recoverOptions) run(ctx context.Context) error {
 // ownersWay adds to an error the restore procedure of the tool that manages this
 // control plane.
 func ownersWay(err error, more ...command.Text) error {
-	managed, absent := new(recover.ManagedError), new(discover.NotFoundError)
+	managed, absent := new(nodecheck.ManagedError), new(discover.NotFoundError)
 	switch {
 	case errors.As(err, new(*node.ByHandError)): // explainByHand has more than a sentence
 	case errors.As(err, &managed):

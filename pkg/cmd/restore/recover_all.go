@@ -202,7 +202,7 @@ func (o *recoverOptions) warnOfMovedPods(backup *recover.Review) {
 
 // explainRefusal adds the next steps to an error of recover.Propose.
 func (o *recoverOptions) explainRefusal(err error, nodes []*recover.Remote) error {
-	missing, managed := new(recover.MissingError), new(recover.ManagedError)
+	missing, managed := new(recover.MissingError), new(nodecheck.ManagedError)
 	oneMore := rerun.Set("--ssh", rerun.List(append(rerun.Each(o.ssh), rerun.Login)...))
 	switch {
 	case errors.As(err, &missing):
@@ -243,9 +243,9 @@ func (o *recoverOptions) leaveOut(gone []string) command.Text {
 
 // withRaise adds the command that raises the quota, if only that is in the way and etcd can be restarted member by member.
 func (o *recoverOptions) withRaise(err error, nodes []*recover.Remote, size int64) error {
-	found, ok := errors.AsType[*recover.ObstacleError](err)
-	if !ok || slices.ContainsFunc(found.Obstacles, func(o recover.Obstacle) bool { return o.Kind != nodecheck.QuotaKind }) ||
-		len(nodes) < 3 || slices.ContainsFunc(nodes, func(n *recover.Remote) bool { return !n.Quorum }) {
+	found, ok := errors.AsType[*nodecheck.ObstacleError](err)
+	onlyQuota := ok && !slices.ContainsFunc(found.Obstacles, func(o nodecheck.Obstacle) bool { return o.Kind != nodecheck.QuotaKind })
+	if !onlyQuota || len(nodes) < 3 || slices.ContainsFunc(nodes, func(n *recover.Remote) bool { return !n.Quorum }) {
 		return err
 	}
 	raise := slices.Concat([]string{"tune", "--apply", "--set", fmt.Sprint("quota-backend-bytes=", restore.QuotaNeeded(size))}, o.KubeFlags())

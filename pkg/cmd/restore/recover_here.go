@@ -19,6 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -94,7 +95,7 @@ func (o *recoverOptions) recoverHere(ctx context.Context) (err error) {
 // tidyUp removes this node's copy of the snapshot after an error, unless a recovery needs it. given is the user's file.
 func (o *recoverOptions) tidyUp(given string, failure error) {
 	copied := o.Node.SnapshotPath()
-	journal, err := recover.ReadJournal(recover.Kubernetes)
+	journal, err := recover.ReadJournal(nodecheck.Kubernetes)
 	if failure == nil || err != nil || journal.UnderWay() || sameFile(given, copied) {
 		return
 	}
@@ -116,12 +117,12 @@ func (o *recoverOptions) work(ctx context.Context, options recover.Options) (_ *
 		return nil, err
 	}
 	defer release()
-	allowRestarts := rollout.GiveWay(ctx, options.Node, options.Notice)
+	allowRestarts := rollout.GiveWay(ctx, &options.Node.Node, options.Notice)
 	defer allowRestarts()
 	if err := recover.Run(ctx, options); err != nil {
 		return nil, err
 	}
-	journal, err := recover.ReadJournal(recover.Kubernetes)
+	journal, err := recover.ReadJournal(nodecheck.Kubernetes)
 	if err != nil || journal == nil || journal.State.Phase != recover.Done || recover.Prover(journal.State.Plan, options.Lost) != options.Node.Member {
 		return nil, err
 	}
@@ -251,7 +252,8 @@ func (o *recoverOptions) explainMembers(err error) error {
 		return cli.WithHints(err,
 			command.Textf("switch it on, or open etcd's peer port on %s; then run this again here: %s", strings.Join(silent.Members, " and "), cli.SameAgain),
 			o.leaveOut(silent.Members),
-			command.Textf("to wait for it anyway: %s", rerun.Set("--overrule", rerun.List(rerun.Each(append(slices.Clone(o.overrule), string(recover.ClosedPeerPort)))...))))
+			command.Textf("to wait for it anyway: %s",
+				rerun.Set("--overrule", rerun.List(rerun.Each(append(slices.Clone(o.overrule), string(nodecheck.PeerPortKind)))...))))
 	}
 	return err
 }

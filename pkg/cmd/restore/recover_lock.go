@@ -10,6 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
@@ -18,7 +19,7 @@ const lockTimeout = 3 * time.Second
 
 // lockMembers keeps other commands away from the old etcd, for this node's part of a recovery.
 func (o *recoverOptions) lockMembers(ctx context.Context) (release func(), err error) {
-	if journal, _ := recover.ReadJournal(recover.Kubernetes); journal.UnderWay() { // the other nodes wait for this one
+	if journal, _ := recover.ReadJournal(nodecheck.Kubernetes); journal.UnderWay() { // the other nodes wait for this one
 		return func() {}, nil
 	}
 	c, err := connect.OpenOne(ctx, connect.Options{NodeRoot: "/", Name: "main", Timeout: deadline.Scale(ctx, lockTimeout), Logger: o.Log})

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -47,7 +48,7 @@ func TestPlanOnNodeSaysWhatIsLost(t *testing.T) {
 			o.source.viewUndone(s, archive, &restore.LossReport{})
 		},
 	} {
-		o := &recoverOptions{Options: recover.Options{Node: &recover.Node{DataDir: t.TempDir()}}}
+		o := &recoverOptions{Options: recover.Options{Node: &recover.Node{Node: nodecheck.Node{DataDir: t.TempDir()}}}}
 		if got := drawRestore(t, func(s *render.Screen) { show(o, s) }); !strings.Contains(got, want) {
 			t.Errorf("%q, want %q", got, want)
 		}

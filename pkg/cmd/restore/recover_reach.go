@@ -17,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain/replace"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
@@ -32,7 +33,7 @@ func newRecoverServeCommand(s *cli.Session) *cobra.Command {
 		Use: "serve REQUEST", Short: "Answer a request of a recovery, on a node", Args: cobra.ExactArgs(1), Hidden: true,
 		RunE: func(c *cobra.Command, args []string) error {
 			if request, ok := strings.CutPrefix(args[0], replace.Prefix); ok {
-				return replace.Serve(c.Context(), request, o.In, o.Out)
+				return replace.Serve(c.Context(), request, o.In, o.Out, recover.IsUnderWay)
 			}
 			if args[0] == rebuild.Argument {
 				if err := rebuild.Serve(c.Context(), o.In, o.Out, o.prove); err != nil {
@@ -52,7 +53,7 @@ func newRecoverServeCommand(s *cli.Session) *cobra.Command {
 
 // refuses reports whether a node has answered, but can't take part.
 func refuses(err error) bool {
-	return errors.Is(err, recover.ErrRefused) || errors.Is(err, recover.ErrUnsupported) || errors.As(err, new(*node.ByHandError))
+	return errors.Is(err, recover.ErrRefused) || errors.Is(err, nodecheck.ErrUnsupported) || errors.As(err, new(*node.ByHandError))
 }
 
 // onAllNodes reaches the control plane nodes by SSH or through pods, and calls do with those that answer.
@@ -77,10 +78,10 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context
 	if err != nil {
 		return err
 	}
-	nodes, failed := o.open(ctx, found, program)
+	nodes, failed := recover.OpenNodesWith(ctx, found, program, o.tell)
 	if more := o.moreTargets(found, nodes); len(more) > 0 {
 		found = append(found, more...)
-		nodes, failed = o.open(ctx, found, program)
+		nodes, failed = recover.OpenNodesWith(ctx, found, program, o.tell)
 	}
 	switch err := errors.Join(failed...); {
 	case ctx.Err() != nil:
@@ -113,14 +114,6 @@ func (o *recoverOptions) explainBare(err error) error {
 		rebuild = rebuild.Set("--ssh", rerun.Login)
 	}
 	return cli.WithHints(err, command.Textf("if all control plane machines are gone or were reset, rebuild on one: %s", rebuild), command.Textf("otherwise, %s", others))
-}
-
-func (o *recoverOptions) open(ctx context.Context, found []node.Target, program *node.Binary) ([]*recover.Remote, []error) {
-	var targets []recover.Target
-	for _, t := range found {
-		targets = append(targets, recover.Target{Name: t.Name, Host: t.Host, Shell: recover.Shell(t.Shell), Parallel: t.Parallel})
-	}
-	return recover.OpenNodesWith(ctx, targets, program, o.tell)
 }
 
 // moreTargets returns the hosts that {node} stands for according to the nodes, and that were not tried. A backup may be

@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -265,7 +266,7 @@ func (o *recoverOptions) explainRebuild(err error) error {
 		return cli.WithHint(err, "%s", rejection.Next)
 	case errors.Is(err, recover.ErrReturned):
 		return cli.WithHints(err, command.Textf("on the machine, find the cause in /var/log/pods, or in the kubelet's log: journalctl -u kubelet"), again)
-	case errors.As(err, &unfinished) && !errors.As(err, new(*recover.ObstacleError)):
+	case errors.As(err, &unfinished) && !errors.As(err, new(*nodecheck.ObstacleError)):
 		return cli.WithHint(err, "remove the cause, then run this again: %s", cli.SameAgain)
 	}
 	return err

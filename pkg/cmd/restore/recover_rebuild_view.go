@@ -11,8 +11,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
@@ -47,8 +47,8 @@ func viewRebuildPlan(s *render.Screen, p *rebuild.Plan, viewBackup func()) {
 	s.Line(render.Cell{Text: fmt.Sprintf("plan: rebuild the control plane on %s (%s)", p.Node, p.Address), Tone: render.Strong})
 	viewBackup()
 	cli.ViewFact(s, "version", "Kubernetes %s; the kubelet pulls the images that it lacks", p.Version)
-	outside := slices.DeleteFunc(slices.Clone(p.Files), func(path string) bool { return strings.HasPrefix(path, recover.Kubernetes+"/") })
-	cli.ViewFact(s, "files", "those of %s: 4 manifests and %s in %s", p.NodeFiles, etcd.Count(len(p.Files)-len(outside), "other file"), recover.Kubernetes)
+	outside := slices.DeleteFunc(slices.Clone(p.Files), func(path string) bool { return strings.HasPrefix(path, nodecheck.Kubernetes+"/") })
+	cli.ViewFact(s, "files", "those of %s: 4 manifests and %s in %s", p.NodeFiles, etcd.Count(len(p.Files)-len(outside), "other file"), nodecheck.Kubernetes)
 	for _, path := range outside {
 		cli.ViewFact(s, "", "also %s", path)
 	}
@@ -131,7 +131,7 @@ func viewRebuilt(s *render.Screen, r *rebuild.Result, way []string) {
 	steps.endpoint(r)
 	if len(r.StaticPods) > 0 {
 		steps.add("Check the addresses and interfaces in %s, in %s on %s. Then move each to %s/manifests, and the files that it needs to their places.",
-			strings.Join(r.StaticPods, ", "), rebuild.ReviewDir, r.Node, recover.Kubernetes)
+			strings.Join(r.StaticPods, ", "), rebuild.ReviewDir, r.Node, nodecheck.Kubernetes)
 	}
 	if slices.Contains(r.StaticPods, r.Endpoint.HeldBy) {
 		s.Text(5, "Just before you move "+r.Endpoint.HeldBy+", remove the address if you have added it, or two nodes may have it later:", render.Plain)

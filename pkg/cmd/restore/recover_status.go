@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -38,7 +39,7 @@ func newRecoverStatusCommand(s *cli.Session) *cobra.Command {
 }
 
 func (o *recoverOptions) status() error {
-	journal, err := recover.ReadJournal(recover.Kubernetes)
+	journal, err := recover.ReadJournal(nodecheck.Kubernetes)
 	if err != nil {
 		return err
 	}
@@ -72,7 +73,7 @@ func (o *recoverOptions) statusAll(_ context.Context, nodes []*recover.Remote) e
 
 // warnOfObstacles names what would make any recovery fail. That may also be why etcd doesn't work.
 func (o *recoverOptions) warnOfObstacles(nodes []*recover.Remote) {
-	var all recover.ObstacleError
+	var all nodecheck.ObstacleError
 	for _, n := range nodes {
 		all.Obstacles = append(all.Obstacles, n.Obstacles...)
 	}

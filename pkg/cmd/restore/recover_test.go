@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -43,7 +44,7 @@ func TestRecoverFetches(t *testing.T) {
 		{restoreOptions{ArchiveFlags: cli.ArchiveFlags{Location: archive}, momentFlags: momentFlags{latest: true}}, then.Header.Revision + 1},
 	} {
 		s, _, errOut := clitest.NewSession(nil)
-		o := &recoverOptions{Session: s, source: test.source, Options: recover.Options{Node: &recover.Node{DataDir: dir}}}
+		o := &recoverOptions{Session: s, source: test.source, Options: recover.Options{Node: &recover.Node{Node: nodecheck.Node{DataDir: dir}}}}
 		o.source.Target, o.source.now, o.source.outDir = cli.NewTarget(s), time.Now, filepath.Join(dir, "restored")
 		path := filepath.Join(t.TempDir(), "recover", "snapshot.db")
 		if err := errors.Join(o.complete(nil), o.fetch(t.Context(), path)); err != nil {
@@ -62,8 +63,10 @@ func TestOwnersWay(t *testing.T) {
 		code int
 		want []string
 	}{
-		{ownersWay(&recover.ManagedError{Owner: discover.Owner{Kind: "RKE2", Managed: true, Restore: "run X"}}), cli.ExitError, []string{"RKE2 manages etcd", "hint: run X"}},
-		{ownersWay(&recover.ManagedError{Owner: discover.Owner{Kind: "A", Advice: "see Y"}}, cli.OverrideHint), cli.ExitError, []string{"hint: see Y", "--override-owner"}},
+		{ownersWay(&nodecheck.ManagedError{Owner: discover.Owner{Kind: "RKE2", Managed: true, Restore: "run X"}}), cli.ExitError,
+			[]string{"RKE2 manages etcd", "hint: run X"}},
+		{ownersWay(&nodecheck.ManagedError{Owner: discover.Owner{Kind: "A", Advice: "see Y"}}, cli.OverrideHint), cli.ExitError,
+			[]string{"hint: see Y", "--override-owner"}},
 		{ownersWay(&discover.NotFoundError{Reason: "k3s", Instead: command.Textf("look"), Restore: "run Z"}), cli.ExitNotFound, []string{"hint: run Z"}},
 		{ownersWay(&discover.NotFoundError{Reason: "it is a worker", Instead: command.Textf("look")}), cli.ExitNotFound, []string{"hint: look"}},
 	} {
@@ -132,8 +135,8 @@ func TestRecoveredViews(t *testing.T) {
 func TestRecoverPlanViews(t *testing.T) {
 	clitest.Golden(t, "recover-plan.txt", drawRestore(t, func(s *render.Screen) {
 		viewNodes(s, []*recover.Remote{
-			{Look: recover.Look{Node: recover.Node{Member: "node1", Host: "10.0.0.2"}, Revision: 5200}},
-			{Look: recover.Look{Node: recover.Node{Member: "node0", Host: "10.0.0.1"}, Damage: "no such file"}},
+			{Look: recover.Look{Node: recover.Node{Node: nodecheck.Node{Member: "node1", Host: "10.0.0.2"}}, Revision: 5200}},
+			{Look: recover.Look{Node: recover.Node{Node: nodecheck.Node{Member: "node0", Host: "10.0.0.1"}}, Damage: "no such file"}},
 		})
 		s.Line()
 		viewSources(s, []recoverSource{{"the data of node1", 5200, false}, {"snapshot.db", 4800, true}})
@@ -175,7 +178,7 @@ func TestAMachineHasOneFate(t *testing.T) {
 
 func TestALatePartIsNotShownAsDown(t *testing.T) {
 	got := drawRestore(t, func(s *render.Screen) {
-		viewNodes(s, []*recover.Remote{{Look: recover.Look{Node: recover.Node{Member: "node0"}, Late: []string{"etcd", "kube-apiserver"}}}})
+		viewNodes(s, []*recover.Remote{{Look: recover.Look{Node: recover.Node{Node: nodecheck.Node{Member: "node0"}}, Late: []string{"etcd", "kube-apiserver"}}}})
 	})
 	if strings.Contains(got, "down") || !strings.Contains(got, "no answer") || !strings.Contains(got, "raise --timeout") {
 		t.Error(got)

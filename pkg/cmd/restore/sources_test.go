@@ -27,6 +27,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -209,7 +210,7 @@ func (f *pastFixture) recoverOnNode(t *testing.T, s *cli.Session, args []string)
 	out := s.Out
 	s.Out, *s.Kube.KubeConfig = io.Discard, f.kubeconfig
 	o := &recoverOptions{Session: s, onNode: true, source: restoreOptions{Target: cli.NewTarget(s), now: time.Now}}
-	o.Node, o.source.outDir = &recover.Node{DataDir: f.dir}, filepath.Join(f.dir, "restored")
+	o.Node, o.source.outDir = &recover.Node{Node: nodecheck.Node{DataDir: f.dir}}, filepath.Join(f.dir, "restored")
 	flags := pflag.NewFlagSet("recover", pflag.ContinueOnError)
 	o.source.addSource(flags)
 	err := errors.Join(flags.Parse(args), o.complete(nil))

@@ -14,7 +14,7 @@ import (
 
 // obstacles runs recover's checks of the calls that this node will make. While etcd is down, nothing else shows that they would fail.
 // works is whether this node's member is healthy.
-func obstacles(ctx context.Context, f *health.Observation, works bool) (found []health.Obstacle) {
+func obstacles(ctx context.Context, f *health.Observation, works bool) []nodecheck.Obstacle {
 	if !f.Kubeadm || !f.Node.Live {
 		return nil
 	}
@@ -34,20 +34,15 @@ func obstacles(ctx context.Context, f *health.Observation, works bool) (found []
 		}
 	}
 	host := hostOf(f)
-	var findings []nodecheck.Finding
 	switch {
 	case works && f.Node.Kernel.Proxied: // it works through the connections that its peers open, and complains only later
-		findings = nodecheck.DeadProxy(ctx, host, planned)
+		return nodecheck.DeadProxy(ctx, host, planned)
 	case works:
+		return nil
 	case f.Verdict.HasQuorum != nil && *f.Verdict.HasQuorum: // the API server's connection is tried
-		findings = nodecheck.Peers(ctx, host, planned)
-	default:
-		findings = append(nodecheck.Peers(ctx, host, planned), nodecheck.Servers(ctx, host)...)
+		return nodecheck.Peers(ctx, host, planned)
 	}
-	for _, finding := range findings {
-		found = append(found, health.Obstacle(finding))
-	}
-	return found
+	return append(nodecheck.Peers(ctx, host, planned), nodecheck.Servers(ctx, host)...)
 }
 
 func hostOf(f *health.Observation) node.StaticPods {
@@ -55,7 +50,7 @@ func hostOf(f *health.Observation) node.StaticPods {
 }
 
 // otherPrefix runs recover's check of the API server's prefix against a member that is left without a quorum.
-func (o Observer) otherPrefix(ctx context.Context, f *health.Observation) (found []health.Obstacle) {
+func (o Observer) otherPrefix(ctx context.Context, f *health.Observation) []nodecheck.Obstacle {
 	const usual = "/registry"
 	own := f.Node.Prefix()
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Status != nil && !m.Status.Learner && m.Status.Revision > 1 })
@@ -73,8 +68,5 @@ func (o Observer) otherPrefix(ctx context.Context, f *health.Observation) (found
 	if ownErr != nil || usualErr != nil || !lacksOwn || lacksUsual {
 		return nil // recover checks again, with the data at hand
 	}
-	for _, finding := range nodecheck.OtherPrefix(hostOf(f), nodecheck.Origin{Own: true, Prefix: usual + "/"}, own+"/") {
-		found = append(found, health.Obstacle(finding))
-	}
-	return found
+	return nodecheck.OtherPrefix(hostOf(f), nodecheck.Origin{Own: true, Prefix: usual + "/"}, own+"/")
 }

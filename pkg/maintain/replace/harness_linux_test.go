@@ -33,6 +33,8 @@ func write(t *testing.T, path, text string) {
 	must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o640)))
 }
 
+func noRecovery(string) (bool, error) { return false, nil }
+
 func manifest(name, peer, client, dir string) string {
 	return fmt.Sprintf(`apiVersion: v1
 kind: Pod
@@ -96,7 +98,7 @@ func (w *world) lose() *box {
 
 // serve answers a request, and plays the kubelet meanwhile.
 func (w *world) serve(ctx context.Context, b *box, r request) answer {
-	s, err := findSite(b.root)
+	s, err := findSite(b.root, noRecovery)
 	must(w.t, err)
 	s.second = 2 * time.Millisecond
 	answered := make(chan answer, 1)

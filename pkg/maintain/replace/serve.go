@@ -40,25 +40,25 @@ type request struct {
 
 type answer struct {
 	Survey   Survey
-	Findings []nodecheck.Finding
+	Findings []nodecheck.Obstacle
 	Failure  string
 }
 
 // Serve answers one request, on a machine.
-func Serve(ctx context.Context, text string, in io.Reader, out io.Writer) error {
+func Serve(ctx context.Context, text string, in io.Reader, out io.Writer, recovers nodecheck.RecoveryTest) error {
 	var r request
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
 		return fmt.Errorf("read the request: %w", err)
 	}
 	if r.Op == opTunnel {
-		return tunnel(ctx, r.Protocol, in, out)
+		return tunnel(ctx, r.Protocol, in, out, recovers)
 	}
 	unlock, err := serving.Take(ctx, changeLimit)
 	if err != nil {
 		return fmt.Errorf("another member replace works on this machine: %w", err)
 	}
 	defer unlock()
-	s, err := findSite("/")
+	s, err := findSite("/", recovers)
 	if err != nil {
 		return json.NewEncoder(out).Encode(answer{Failure: err.Error()})
 	}
@@ -84,8 +84,8 @@ func (s *site) serve(ctx context.Context, r request) (a answer) {
 	return a
 }
 
-func tunnel(ctx context.Context, protocol string, in io.Reader, out io.Writer) error {
-	s, err := findSite("/")
+func tunnel(ctx context.Context, protocol string, in io.Reader, out io.Writer, recovers nodecheck.RecoveryTest) error {
+	s, err := findSite("/", recovers)
 	if err != nil {
 		return err
 	}

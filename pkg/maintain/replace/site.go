@@ -19,6 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 const (
@@ -53,12 +54,13 @@ type site struct {
 	logDir     string                      // empty if the log is in the folder member
 	clients    []discover.CertificateFiles // the best first
 	settings   discover.Settings           // only of a service
-	second     time.Duration               // tests shorten the waits
+	recovers   nodecheck.RecoveryTest
+	second     time.Duration // tests shorten the waits
 }
 
 // findSite reads the disk at root.
-func findSite(root string) (*site, error) {
-	s := &site{kubernetes: filepath.Join(root, "etc", "kubernetes"), second: time.Second}
+func findSite(root string, recovers nodecheck.RecoveryTest) (*site, error) {
+	s := &site{kubernetes: filepath.Join(root, "etc", "kubernetes"), recovers: recovers, second: time.Second}
 	pods := node.StaticPods{Kubernetes: s.kubernetes, HeldIn: heldIn}
 	name, _ := os.Hostname() // the member's name will do
 	s.name = strings.ToLower(name)

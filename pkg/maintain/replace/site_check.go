@@ -14,7 +14,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
@@ -23,11 +22,11 @@ const logRoom = 2 * 64e6
 
 // check returns what would keep the machine from joining. A finding without a fix is one that only the printed steps get
 // past. size is that of the database.
-func (s *site) check(ctx context.Context, want roster, size int64) []nodecheck.Finding {
+func (s *site) check(ctx context.Context, want roster, size int64) []nodecheck.Obstacle {
 	found := slices.Concat(nodecheck.Addresses(s.host), nodecheck.Volume(s.host), nodecheck.PeerCertificates(s.host), s.checkKubelet())
 	add := func(err error, fix string) {
 		if err != nil {
-			found = append(found, nodecheck.Finding{Problem: err.Error(), Fix: fix})
+			found = append(found, nodecheck.Obstacle{Problem: err.Error(), Fix: fix})
 		}
 	}
 	add(s.checkIdle(), "let that end first")
@@ -53,9 +52,9 @@ func (s *site) check(ctx context.Context, want roster, size int64) []nodecheck.F
 
 // checkIdle returns an error if another command works on this machine's etcd.
 func (s *site) checkIdle() error {
-	journal, err := recover.ReadJournal(s.kubernetes)
+	underWay, err := s.recovers(s.kubernetes)
 	switch {
-	case journal.UnderWay():
+	case underWay:
 		return errors.New("a recovery is under way")
 	case node.Restarting.Held():
 		return errors.New("tune --apply is restarting etcd")
@@ -81,12 +80,12 @@ func (s *site) checkCertificates() error {
 }
 
 // checkKubelet finds what would keep the kubelet from stopping and starting etcd.
-func (s *site) checkKubelet() (found []nodecheck.Finding) {
+func (s *site) checkKubelet() (found []nodecheck.Obstacle) {
 	if !s.host.Pod(node.Etcd) {
 		return nil
 	}
 	if exists(filepath.Join(s.kubernetes, "../../var/lib/kubelet/config.yaml")) && len(discover.ListProcesses("/proc", "kubelet")) == 0 {
-		found = append(found, nodecheck.Finding{Problem: "the kubelet doesn't run", Fix: "start it: systemctl start kubelet"})
+		found = append(found, nodecheck.Obstacle{Problem: "the kubelet doesn't run", Fix: "start it: systemctl start kubelet"})
 	}
 	files, _ := filepath.Glob(filepath.Join(s.kubernetes, "manifests", "[^.]*")) // the pattern is valid
 	files = slices.DeleteFunc(append(files, s.heldConfig()), func(file string) bool {
@@ -94,7 +93,7 @@ func (s *site) checkKubelet() (found []nodecheck.Finding) {
 		return err != nil || pod.Name != string(node.Etcd)
 	})
 	if len(files) > 1 {
-		found = append(found, nodecheck.Finding{Problem: "etcd has several manifests: " + strings.Join(files, ", "), Fix: "move the wrong one to another folder"})
+		found = append(found, nodecheck.Obstacle{Problem: "etcd has several manifests: " + strings.Join(files, ", "), Fix: "move the wrong one to another folder"})
 	}
 	return found
 }

@@ -27,7 +27,7 @@ func siteWith(t *testing.T, files map[string]string) (root string, read func() *
 		write(t, root+path, strings.ReplaceAll(text, "ROOT", root))
 	}
 	return root, func() *site {
-		s, err := findSite(root)
+		s, err := findSite(root, noRecovery)
 		must(t, err)
 		return s
 	}

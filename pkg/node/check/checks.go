@@ -17,22 +17,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
-// The kinds of obstacles that a recovery makes of these findings, and of a lost member that runs.
-const (
-	AddressKind = "address"
-	VolumeKind  = "volume"
-	QuotaKind   = "quota"
-	LockKind    = "lock"
-	LostKind    = "lost"
-	CAKind      = "ca"
-	VersionKind = "version"
-)
-
 // ErrNoData is for a recovery from the data of a node that has none.
 var ErrNoData = errors.New("this node has no data of etcd")
-
-// Finding is a problem of a node, and what to do there. A command in Fix is at its end.
-type Finding struct{ Problem, Fix string }
 
 // checksHostsOf returns the hosts in a flag with URLs.
 func checksHostsOf(host node.Host, part node.Part, flag string) (hosts []string) {
@@ -54,7 +40,7 @@ func has(host string) bool {
 }
 
 // Addresses finds the addresses in etcd's manifest that this node doesn't have.
-func Addresses(host node.Host) (found []Finding) {
+func Addresses(host node.Host) (found []Obstacle) {
 	var hosts []string
 	for _, flag := range []string{"initial-advertise-peer-urls", "listen-peer-urls", "listen-client-urls", "listen-metrics-urls"} {
 		hosts = append(hosts, checksHostsOf(host, node.Etcd, flag)...)
@@ -69,14 +55,14 @@ func Addresses(host node.Host) (found []Finding) {
 		if own := OwnAddresses(); len(own) > 0 {
 			problem += " (it has " + strings.Join(own[:min(len(own), 3)], ", ") + ")"
 		}
-		found = append(found, Finding{problem, "give the node the address " + gone + " again; that may be all that etcd needs\n" +
-			"or write the new address into " + place + " and into the kubeconfigs; the next run names the certificates that lack it"})
+		found = append(found, NewObstacle(AddressKind, problem, "give the node the address "+gone+" again; that may be all that etcd needs\n"+
+			"or write the new address into "+place+" and into the kubeconfigs; the next run names the certificates that lack it"))
 	}
 	return found
 }
 
 // Volume finds a data directory that is not on the node's disk. etcd would not see the new data there.
-func Volume(host node.Host) []Finding {
+func Volume(host node.Host) []Obstacle {
 	if !host.Pod(node.Etcd) {
 		return nil
 	}
@@ -93,12 +79,12 @@ func Volume(host node.Host) []Finding {
 	}
 	switch {
 	case !slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name && v.HostPath != nil }):
-		return []Finding{{
+		return []Obstacle{NewObstacle(VolumeKind,
 			fmt.Sprintf("etcd's --data-dir %s is not on a hostPath volume, so etcd keeps its data inside its container, and would not see the new data", dir),
-			fmt.Sprintf("set both the hostPath and the mountPath of etcd's data volume to %s, in %s", dir, manifest),
-		}}
+			fmt.Sprintf("set both the hostPath and the mountPath of etcd's data volume to %s, in %s", dir, manifest))}
 	case mount.ReadOnly:
-		return []Finding{{fmt.Sprintf("etcd's --data-dir %s is on a read-only volume", dir), fmt.Sprintf("delete readOnly from the mount %s in %s", mount.Name, manifest)}}
+		return []Obstacle{NewObstacle(VolumeKind, fmt.Sprintf("etcd's --data-dir %s is on a read-only volume", dir),
+			fmt.Sprintf("delete readOnly from the mount %s in %s", mount.Name, manifest))}
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func knock(ctx context.Context, u *url.URL) error {
 
 // Servers finds an API server that won't reach etcd at any of its etcd-servers. It checks only an etcd in a pod, because a
 // service may be behind a load balancer, which is silent while all members are down.
-func Servers(ctx context.Context, host node.Host) []Finding {
+func Servers(ctx context.Context, host node.Host) []Obstacle {
 	servers, listens := host.Setting(node.APIServer, "etcd-servers"), host.Setting(node.Etcd, "listen-client-urls")
 	if !host.Pod(node.Etcd) || servers == "" || listens == "" || strings.Contains(servers+listens, "$") {
 		return nil
@@ -44,9 +44,8 @@ func Servers(ctx context.Context, host node.Host) []Finding {
 	if slices.Contains(flaws, "") || ctx.Err() != nil {
 		return nil
 	}
-	return []Finding{{
-		"the API server's etcd-servers are " + servers + ", but " + flaws[0], "correct etcd-servers in " + host.Config(node.APIServer),
-	}}
+	return []Obstacle{NewObstacle(FlagsKind,
+		"the API server's etcd-servers are "+servers+", but "+flaws[0], "correct etcd-servers in "+host.Config(node.APIServer))}
 }
 
 // serverFlaw returns why an address will have no etcd, or "". On another machine, a closed port may be that of a stopped one.
@@ -91,12 +90,12 @@ func mayServe(listener, wanted *url.URL) bool {
 }
 
 // Peers finds that this node's etcd would refuse the other planned members, or could not call them.
-func Peers(ctx context.Context, host node.Host, planned []restore.Target) []Finding {
+func Peers(ctx context.Context, host node.Host, planned []restore.Target) []Obstacle {
 	return append(PeerNames(host, planned), DeadProxy(ctx, host, planned)...)
 }
 
 // DeadProxy finds that this node's etcd calls a planned member through a proxy that takes no connection.
-func DeadProxy(ctx context.Context, host node.Host, planned []restore.Target) []Finding {
+func DeadProxy(ctx context.Context, host node.Host, planned []restore.Target) []Obstacle {
 	pod, err := discover.ReadStaticPod(host.Config(node.Etcd))
 	if !host.Pod(node.Etcd) || err != nil {
 		return nil
@@ -111,10 +110,9 @@ func DeadProxy(ctx context.Context, host node.Host, planned []restore.Target) []
 			continue
 		}
 		if proxy := ProxyFor(env, peer); proxy != nil && knock(ctx, proxy) != nil && ctx.Err() == nil {
-			return []Finding{{
-				"etcd calls its peers through a proxy, " + proxy.Host + ", which doesn't answer",
-				"add the members' addresses to NO_PROXY in " + host.Config(node.Etcd),
-			}}
+			return []Obstacle{NewObstacle(FlagsKind,
+				"etcd calls its peers through a proxy, "+proxy.Host+", which doesn't answer",
+				"add the members' addresses to NO_PROXY in "+host.Config(node.Etcd))}
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ type use struct {
 
 // CertificatesForRecovery finds those that the API server and etcd on this node would not accept from each other. It leaves missing
 // and expired ones to the caller.
-func CertificatesForRecovery(host node.Host) []Finding {
+func CertificatesForRecovery(host node.Host) []Obstacle {
 	var local []string
 	if !strings.Contains(host.Setting(node.APIServer, "etcd-servers"), ",") { // otherwise it can use another member
 		local = slices.DeleteFunc(checksHostsOf(host, node.APIServer, "etcd-servers"), func(h string) bool { return !has(h) })
@@ -54,7 +54,7 @@ func CertificatesForRecovery(host node.Host) []Finding {
 }
 
 // PeerCertificates is [CertificatesForRecovery] for connections from other nodes. A cluster of one has none.
-func PeerCertificates(host node.Host) []Finding {
+func PeerCertificates(host node.Host) []Obstacle {
 	sides := ServerSide
 	asked := host.Setting(node.Etcd, "peer-client-cert-auth") == "true" || host.Setting(node.Etcd, "peer-trusted-ca-file") != ""
 	if asked && host.Setting(node.Etcd, "peer-client-cert-file") == "" {
@@ -69,7 +69,7 @@ func PeerCertificates(host node.Host) []Finding {
 			"advertise-client-urls"), 0})
 }
 
-func check(host node.Host, uses ...use) (found []Finding) {
+func check(host node.Host, uses ...use) (found []Obstacle) {
 	for _, u := range uses {
 		problem := u.problem(host)
 		if problem == "" {
@@ -80,7 +80,7 @@ func check(host node.Host, uses ...use) (found []Finding) {
 			problem += ", which " + u.from.flag + " names; it is from " + authority
 			fix = "correct " + u.from.flag + " in " + host.Config(u.from.part) + ", or the file that it names"
 		}
-		found = append(found, Finding{problem, fix})
+		found = append(found, NewObstacle(CertificateKind, problem, fix))
 	}
 	return found
 }

@@ -79,7 +79,7 @@ func signsRequests(host node.Host) bool {
 
 // Credentials finds the keys, certificates and kubeconfigs that Kubernetes' parts could not use after a restart. A part keeps
 // running when such a file is lost or damaged, but would then start with neither the new data nor the old.
-func Credentials(host node.Host) (found []Finding) {
+func Credentials(host node.Host) (found []Obstacle) {
 	named := map[string]bool{} // several flags may name one file
 	for _, c := range credentials(host) {
 		files, key := []string{checksFile{c.part, c.flag}.on(host)}, ""
@@ -102,22 +102,22 @@ func Credentials(host node.Host) (found []Finding) {
 }
 
 // problem returns what is wrong with a file and its key, and the file to blame. That is empty if they can be used.
-func (c credential) problem(path, key string) (_ Finding, bad string) {
+func (c credential) problem(path, key string) (_ Obstacle, bad string) {
 	err := c.parse(path, key)
 	unread, isUnread := errors.AsType[*fs.PathError](err)
 	switch {
 	case err == nil, errors.Is(err, fs.ErrPermission): // only root can recover, and it may read everything
-		return Finding{}, ""
+		return Obstacle{}, ""
 	case isUnread && errors.Is(err, fs.ErrNotExist):
-		return Finding{fmt.Sprintf("%s can't start, because %s is missing", c.part, unread.Path), "put that file back"}, unread.Path
+		return NewObstacle(CertificateKind, fmt.Sprintf("%s can't start, because %s is missing", c.part, unread.Path), "put that file back"), unread.Path
 	case key != "":
-		return Finding{fmt.Sprintf("%s can't use %s with the key %s: %v", c.part, path, key, err), "put that certificate and its key back"}, path
+		return NewObstacle(CertificateKind, fmt.Sprintf("%s can't use %s with the key %s: %v", c.part, path, key, err), "put that certificate and its key back"), path
 	}
-	return Finding{fmt.Sprintf("%s can't use %s: %v", c.part, path, err), "put that file back"}, path
+	return NewObstacle(CertificateKind, fmt.Sprintf("%s can't use %s: %v", c.part, path, err), "put that file back"), path
 }
 
 // unverifiedSigner finds that the API server would reject the tokens that it signs, with which the controllers log in.
-func unverifiedSigner(host node.Host) []Finding {
+func unverifiedSigner(host node.Host) []Obstacle {
 	path, files := checksFile{node.APIServer, "service-account-signing-key-file"}.on(host), host.Files(node.APIServer, "service-account-key-file")
 	private, _ := keyutil.PrivateKeyFromFile(path) // a file that can't be read is a finding of its own
 	signer, ok := private.(crypto.Signer)
@@ -133,10 +133,9 @@ func unverifiedSigner(host node.Host) []Finding {
 			return nil
 		}
 	}
-	return []Finding{{
+	return []Obstacle{NewObstacle(CertificateKind,
 		fmt.Sprintf("%s lacks the public key of %s, so %s would reject the tokens that it signs", strings.Join(files, " and "), path, node.APIServer),
-		"put back both files as the cluster had them",
-	}}
+		"put back both files as the cluster had them")}
 }
 
 // ParseCAs returns why a part would not start with the CAs in the file of a flag. etcd and its client refuse a file with anything

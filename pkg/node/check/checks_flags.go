@@ -8,22 +8,18 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
-// FlagsKind is the kind of obstacle for [FlagsForRecovery].
-const FlagsKind = "flags"
-
 // OtherPrefix finds an API server that would not see the objects in some data, and so would start an empty cluster. own is its prefix.
-func OtherPrefix(host node.Host, o Origin, own string) []Finding {
+func OtherPrefix(host node.Host, o Origin, own string) []Obstacle {
 	if o.Prefix == "" || o.Prefix == own || !host.Pod(node.APIServer) { // a server of k3s may have no API server
 		return nil
 	}
-	return []Finding{{
+	return []Obstacle{NewObstacle(FlagsKind,
 		fmt.Sprintf("%s has its objects under %q, but the API server's etcd-prefix is %q", o.name(), path.Clean(o.Prefix), path.Clean(own)),
-		"correct etcd-prefix in " + host.Config(node.APIServer),
-	}}
+		"correct etcd-prefix in "+host.Config(node.APIServer))}
 }
 
 // FlagsForRecovery finds that etcd rejects the flags in its manifest. New data would not start it. root is the node's disk.
-func FlagsForRecovery(root string, host node.Host) (found []Finding) {
+func FlagsForRecovery(root string, host node.Host) (found []Obstacle) {
 	if !host.Pod(node.Etcd) {
 		return nil
 	}
@@ -36,7 +32,8 @@ func FlagsForRecovery(root string, host node.Host) (found []Finding) {
 			continue
 		}
 		if why := Rejection(root, c); why != "" {
-			found = append(found, Finding{"etcd doesn't start with its flags; " + why, "correct that flag in " + c.Manifest + "; that may be all that etcd needs"})
+			found = append(found, NewObstacle(FlagsKind, "etcd doesn't start with its flags; "+why,
+				"correct that flag in "+c.Manifest+"; that may be all that etcd needs"))
 		}
 	}
 	return found

@@ -19,7 +19,7 @@ import (
 )
 
 // OtherCA finds that the data is from a cluster with another CA. files are the node's bundles, the main one first.
-func OtherCA(o Origin, files ...string) []Finding {
+func OtherCA(o Origin, files ...string) []Obstacle {
 	var now []*x509.Certificate
 	for _, file := range files {
 		more, _ := cert.CertsFromFile(file) // a file that can't be read is an obstacle of its own
@@ -29,10 +29,9 @@ func OtherCA(o Origin, files ...string) []Finding {
 	if len(then) == 0 || len(now) == 0 || shareCA(then, now) {
 		return nil
 	}
-	return []Finding{{
-		o.name() + " is from a cluster with another CA, so that cluster's kubelets and kubeconfigs would be rejected",
-		fmt.Sprintf("check that %s is from this cluster; if so, put back the CA that it had as %s, with all that this CA has signed", o.name(), files[0]),
-	}}
+	return []Obstacle{NewObstacle(CAKind,
+		o.name()+" is from a cluster with another CA, so that cluster's kubelets and kubeconfigs would be rejected",
+		fmt.Sprintf("check that %s is from this cluster; if so, put back the CA that it had as %s, with all that this CA has signed", o.name(), files[0]))}
 }
 
 // UnknownCA returns a warning if [OtherCA] has nothing to compare.
@@ -67,7 +66,7 @@ func hasIssued(ca *x509.Certificate, bundle []*x509.Certificate) bool {
 
 // OtherSigner finds that the node's keys for service accounts have signed none of the data's tokens. If the node had those
 // keys when the data was written, those tokens were of no use then either.
-func OtherSigner(host node.Host, o Origin) []Finding {
+func OtherSigner(host node.Host, o Origin) []Obstacle {
 	changed := ""
 	for _, file := range host.Files(node.APIServer, "service-account-key-file") { // during a rotation, the flag is repeated
 		info, err := os.Stat(file)
@@ -89,10 +88,9 @@ func OtherSigner(host node.Host, o Origin) []Finding {
 	if changed == "" || o.Time.IsZero() {
 		return nil
 	}
-	return []Finding{{
-		"the service account tokens in " + o.name() + " were signed with another key, so they would be rejected",
-		"add the public key that the cluster had then to " + changed,
-	}}
+	return []Obstacle{NewObstacle(CAKind,
+		"the service account tokens in "+o.name()+" were signed with another key, so they would be rejected",
+		"add the public key that the cluster had then to "+changed)}
 }
 
 // signerOf returns the ID of the key that has signed a token, or "".

@@ -26,9 +26,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
-// K3sKind is the kind of obstacle for what k3s would not start with.
-const K3sKind = "k3s"
-
 // BootstrapKeys is the prefix under which k3s keeps its CAs and keys, encrypted with its token.
 const BootstrapKeys = "/bootstrap/"
 
@@ -85,50 +82,50 @@ func (s Objects) bootstrap(ctx context.Context) map[string][]byte {
 }
 
 // K3sServer finds what makes a server of k3s reject any data at its start.
-func K3sServer(s node.Service) (found []Finding) {
+func K3sServer(s node.Service) (found []Obstacle) {
 	if s.Distro != distro.K3s {
 		return nil
 	}
 	if s.Resets {
-		found = append(found, Finding{"k3s still has cluster-reset, so it would not start as usual", "delete that setting from " + s.File + ", or from the unit " + s.Unit})
+		found = append(found, NewObstacle(K3sKind, "k3s still has cluster-reset, so it would not start as usual",
+			"delete that setting from "+s.File+", or from the unit "+s.Unit))
 	}
 	tombstone := filepath.Join(s.DataDir, "tombstone")
 	if _, err := os.Lstat(tombstone); err == nil {
-		found = append(found, Finding{
+		found = append(found, NewObstacle(K3sKind,
 			"its member was removed from the cluster, so k3s would throw away the new data",
-			"leave that server out, or let it take part: " + command.Join([]string{"rm", tombstone}),
-		})
+			"leave that server out, or let it take part: "+command.Join([]string{"rm", tombstone})))
 	}
 	return found
 }
 
 // Bootstrap finds that k3s would exit when it compares the data with its token and its files (k3s pkg/cluster,
 // ReconcileBootstrapData).
-func Bootstrap(s node.Service, o Origin) []Finding {
+func Bootstrap(s node.Service, o Origin) []Obstacle {
 	if s.Distro != distro.K3s || o.Bootstrap == nil {
 		return nil
 	}
 	if len(o.Bootstrap) == 0 {
-		return []Finding{{o.name() + " is not from k3s: it lacks the key /bootstrap", "use a backup of this cluster"}}
+		return []Obstacle{NewObstacle(K3sKind, o.name()+" is not from k3s: it lacks the key /bootstrap", "use a backup of this cluster")}
 	}
 	file := inServer(s.System(), "token")
 	token, _ := os.ReadFile(file) // without it, only the configured one counts
 	for _, key := range []string{BootstrapKey(string(token)), s.Bootstrap} {
 		if _, ok := o.Bootstrap[key]; !ok && key != "" {
-			return []Finding{{
-				o.name() + " is encrypted with another token than this server has, so k3s would not start; it is from another cluster, or from before k3s token rotate",
-				fmt.Sprintf("write the token of that time into %s, and wherever k3s's settings have one: %s, or the environment of %s; don't restart k3s", file, s.File, s.Unit),
-			}}
+			return []Obstacle{NewObstacle(K3sKind,
+				o.name()+" is encrypted with another token than this server has, so k3s would not start; it is from another cluster, or from before k3s token rotate",
+				fmt.Sprintf("write the token of that time into %s, and wherever k3s's settings have one: %s, or the environment of %s; don't restart k3s", file,
+					s.File, s.Unit))}
 		}
 	}
 	newer := newerOnDisk(s.System(), decrypt(password(string(token)), o.Bootstrap[BootstrapKey(string(token))]))
 	if newer == nil {
 		return nil
 	}
-	return []Finding{{
+	return []Obstacle{NewObstacle(K3sKind,
 		fmt.Sprintf("k3s would not start, because these files have changed since %s: %s", o.name(), strings.Join(newer, ", ")),
-		"use a later backup; or save these files, and let k3s replace them with the earlier ones: " + command.Join(append([]string{"touch", "-t", "200001010000"}, newer...)),
-	}}
+		"use a later backup; or save these files, and let k3s replace them with the earlier ones: "+command.Join(append([]string{"touch", "-t",
+			"200001010000"}, newer...)))}
 }
 
 // newerOnDisk returns the files that differ from those in decrypted bootstrap data, and are newer. k3s replaces older ones.

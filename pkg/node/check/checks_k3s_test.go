@@ -50,17 +50,17 @@ func TestWhatK3sWouldNotStartWith(t *testing.T) {
 	stale.Bootstrap = BootstrapKey("before")
 	for _, test := range []struct {
 		name    string
-		find    func() []Finding
+		find    func() []Obstacle
 		want    string
 		curable bool
 	}{
-		{"the same", func() []Finding { return Bootstrap(s, Origin{Bootstrap: sealed("now", "keys")}) }, "", false},
-		{"not read", func() []Finding { return Bootstrap(s, Origin{}) }, "", false},
-		{"kubeadm's", func() []Finding { return Bootstrap(s, Origin{Bootstrap: map[string][]byte{}}) }, "is not from k3s", false},
-		{"rotated token", func() []Finding { return Bootstrap(s, Origin{Bootstrap: sealed("before", "keys")}) }, "another token", false},
-		{"outdated settings", func() []Finding { return Bootstrap(stale, Origin{Bootstrap: sealed("now", "keys")}) }, "another token", false},
-		{"rotated keys", func() []Finding { return Bootstrap(s, Origin{Bootstrap: sealed("now", "old keys")}) }, "encryption-config.json", true},
-		{"removed", func() []Finding { return K3sServer(s) }, "was removed", true},
+		{"the same", func() []Obstacle { return Bootstrap(s, Origin{Bootstrap: sealed("now", "keys")}) }, "", false},
+		{"not read", func() []Obstacle { return Bootstrap(s, Origin{}) }, "", false},
+		{"kubeadm's", func() []Obstacle { return Bootstrap(s, Origin{Bootstrap: map[string][]byte{}}) }, "is not from k3s", false},
+		{"rotated token", func() []Obstacle { return Bootstrap(s, Origin{Bootstrap: sealed("before", "keys")}) }, "another token", false},
+		{"outdated settings", func() []Obstacle { return Bootstrap(stale, Origin{Bootstrap: sealed("now", "keys")}) }, "another token", false},
+		{"rotated keys", func() []Obstacle { return Bootstrap(s, Origin{Bootstrap: sealed("now", "old keys")}) }, "encryption-config.json", true},
+		{"removed", func() []Obstacle { return K3sServer(s) }, "was removed", true},
 	} {
 		found := test.find()
 		if (len(found) == 0) != (test.want == "") || len(found) > 0 && !strings.Contains(found[0].Problem, test.want) {

@@ -12,7 +12,7 @@ import (
 
 // PeerNames finds that this node's etcd would refuse the other members for the names in their certificates. It takes those
 // to be made like its own: each for its member's name, as kubeadm does, or all for one name.
-func PeerNames(host node.Host, planned []restore.Target) []Finding {
+func PeerNames(host node.Host, planned []restore.Target) []Obstacle {
 	const flag = "peer-cert-allowed-cn"
 	allowed, own := host.Setting(node.Etcd, flag), host.Setting(node.Etcd, "name")
 	prefix := "peer-"
@@ -36,8 +36,7 @@ func PeerNames(host node.Host, planned []restore.Target) []Finding {
 	if refused == nil {
 		return nil
 	}
-	return []Finding{{
+	return []Obstacle{NewObstacle(FlagsKind,
 		fmt.Sprintf("etcd would refuse a peer whose certificate is for %s, because its %s allows only %s", strings.Join(refused, " or "), flag, allowed),
-		"correct or delete " + flag + " in " + host.Config(node.Etcd),
-	}}
+		"correct or delete "+flag+" in "+host.Config(node.Etcd))}
 }

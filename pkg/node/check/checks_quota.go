@@ -52,7 +52,7 @@ func Size(database string) (int64, error) {
 }
 
 // Quota finds that etcd would refuse writes with a database of this size.
-func Quota(host node.Host, size int64) []Finding {
+func Quota(host node.Host, size int64) []Obstacle {
 	quota, manifest := QuotaOf(host), host.Config(node.Etcd)
 	if quota.From == "" || quota.Holds(size+firstWrites) {
 		return nil
@@ -71,5 +71,5 @@ func Quota(host node.Host, size int64) []Finding {
 	if script != "" {
 		fix = "raise the quota, one node after the other: " + command.Join([]string{"sed", "-i", script, manifest})
 	}
-	return []Finding{{"etcd would refuse writes, because the data needs " + quota.Describe(size), fix}}
+	return []Obstacle{NewObstacle(QuotaKind, "etcd would refuse writes, because the data needs "+quota.Describe(size), fix)}
 }

@@ -93,7 +93,7 @@ func (v Versions) ranWith(p node.Part, has minor) bool {
 }
 
 // Other finds that the node would run another minor version on the data. older is set if the data has the older one.
-func (v Versions) Other() (found []Finding, older bool) {
+func (v Versions) Other() (found []Obstacle, older bool) {
 	want := checksMinorOf(v.Origin.Version)
 	if want == 0 {
 		return nil, false
@@ -113,7 +113,7 @@ func (v Versions) Other() (found []Finding, older bool) {
 		if minorOfImage(v.then(p)) == has {
 			problem += ", by its kubeadm-config; it may be from the middle of an upgrade"
 		}
-		return []Finding{{problem, v.wayTo(want, has)}}, want < has
+		return []Obstacle{NewObstacle(VersionKind, problem, v.wayTo(want, has))}, want < has
 	}
 	return nil, false
 }
@@ -136,13 +136,13 @@ func (v Versions) Warnings() []warning.Warning {
 	return nil
 }
 
-// NewerKubelets finds the kubelets that would be newer than the data's API server, and lists their nodes. The list may be
-// empty.
-func (v Versions) NewerKubelets() (nodes string, found Finding) {
+// NewerKubelets finds the kubelets that would be newer than the data's API server. Member lists their nodes, and may be empty.
+func (v Versions) NewerKubelets() Obstacle {
 	want := checksMinorOf(v.Origin.Version)
-	return v.newerKubelets(want), Finding{
-		fmt.Sprintf("the kubelet is newer than %s, which an API server of that version doesn't support", want),
-		fmt.Sprintf("downgrade the kubelet to %s after the recovery, and restart it", v.Origin.Version),
+	return Obstacle{
+		Kind: VersionKind, Member: v.newerKubelets(want),
+		Problem: fmt.Sprintf("the kubelet is newer than %s, which an API server of that version doesn't support", want),
+		Fix:     fmt.Sprintf("downgrade the kubelet to %s after the recovery, and restart it", v.Origin.Version),
 	}
 }
 

@@ -78,7 +78,7 @@ func Read(ctx context.Context, root string, c discover.LocalCluster, timeout tim
 		s.NoService = !runs && !listens(ctx, hostOf(c.URL), timeout) // a container may hide the process
 	} else {
 		s.Process, runs = readProcesses(pod.Settings["data-dir"].Value)
-		s.NoKubelet = !runs && !listens(ctx, kubeletHealth, timeout)
+		s.NoKubelet = !runs && !listens(ctx, kubeletAddress, timeout)
 	}
 	s.Addresses, s.LostAddress = readAddresses(pod.Settings)
 	s.WaitsForDisk, s.Rival = waitsForDisk(s.Process.PID), readRival(s.Manifest)
@@ -99,8 +99,8 @@ func defragments(pid int) bool {
 	})
 }
 
-// kubeletHealth is the default address of the kubelet's /healthz.
-const kubeletHealth = "127.0.0.1:10248"
+// kubeletAddress is the default address of the kubelet's /healthz.
+const kubeletAddress = "127.0.0.1:10248"
 
 func listens(ctx context.Context, address string, timeout time.Duration) bool {
 	conn, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", address)

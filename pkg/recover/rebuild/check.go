@@ -36,7 +36,7 @@ const (
 
 // findings are what a machine says about an order.
 type findings struct {
-	Obstacles []recover.Obstacle
+	Obstacles []nodecheck.Obstacle
 	// Kept are files that the control plane doesn't need, and that are not written because the machine has others.
 	Kept     []string
 	Warnings []warning.Warning
@@ -44,8 +44,8 @@ type findings struct {
 	member string
 }
 
-func (f *findings) add(kind recover.ObstacleKind, problem, fix string) {
-	f.Obstacles = append(f.Obstacles, recover.Obstacle{Kind: kind, Member: f.member, Problem: problem, Fix: fix})
+func (f *findings) add(kind nodecheck.ObstacleKind, problem, fix string) {
+	f.Obstacles = append(f.Obstacles, nodecheck.Obstacle{Kind: kind, Member: f.member, Problem: problem, Fix: fix})
 }
 
 // check changes nothing.
@@ -55,7 +55,7 @@ func (s site) check(ctx context.Context, o order) (findings, error) {
 		return findings{}, err
 	}
 	f := s.checkDisk(o, st)
-	if slices.ContainsFunc(f.Obstacles, func(o recover.Obstacle) bool { return o.Kind == inUseKind }) { // that explains the rest
+	if slices.ContainsFunc(f.Obstacles, func(o nodecheck.Obstacle) bool { return o.Kind == inUseKind }) { // that explains the rest
 		return f, nil
 	}
 	for _, port := range o.Ports {
@@ -122,7 +122,7 @@ func (s site) checkDisk(o order, st state) findings {
 		}
 	}
 	if err := restore.CheckFree("the new data", 2*o.Size, restore.WorkDir(s.at(o.DataDir))); err != nil {
-		f.add(recover.NoSpace, err.Error(), "free some space on the disk of "+o.DataDir)
+		f.add(nodecheck.SpaceKind, err.Error(), "free some space on the disk of "+o.DataDir)
 	}
 	return f
 }
@@ -130,7 +130,7 @@ func (s site) checkDisk(o order, st state) findings {
 // checkUnused finds what shows that the machine is, or was, a node.
 func (s site) checkUnused(o order, attempt *record, f *findings) {
 	reset := "if nothing on it is needed any more, empty it: kubeadm reset"
-	if dir := path.Dir(o.Record.Authority.Path); dir != recover.Kubernetes+"/pki" { // kubeadm can't ask the cluster for it
+	if dir := path.Dir(o.Record.Authority.Path); dir != nodecheck.Kubernetes+"/pki" { // kubeadm can't ask the cluster for it
 		reset += " --cert-dir " + command.Quote(dir)
 	}
 	var strangers []string
@@ -183,7 +183,7 @@ func (s site) ours(attempt *record, path string) bool {
 // /etc/kubernetes, and for top folders such as /opt: those are allowed, unless they lead to a place of the system.
 func (s site) detour(file string) string {
 	part := file
-	for ; part != recover.Kubernetes && path.Dir(part) != "/"; part = path.Dir(part) {
+	for ; part != nodecheck.Kubernetes && path.Dir(part) != "/"; part = path.Dir(part) {
 		if info, err := os.Lstat(s.at(part)); err == nil && (info.Mode()&fs.ModeSymlink != 0 || part != file && !info.IsDir()) {
 			return part
 		}
@@ -196,7 +196,7 @@ func (s site) detour(file string) string {
 }
 
 // survivors finds what still runs of the old control plane. Workers would be split between two clusters.
-func survivors(ctx context.Context, o order) (found []recover.Obstacle) {
+func survivors(ctx context.Context, o order) (found []nodecheck.Obstacle) {
 	var (
 		plan    = o.Record.Plan
 		asking  sync.WaitGroup
@@ -214,11 +214,12 @@ func survivors(ctx context.Context, o order) (found []recover.Obstacle) {
 	const fix = "stop the old control plane for good, or switch the machine off\nor, to recover the cluster on the machines that are left, name those in --ssh, and leave out --rebuild"
 	for _, m := range o.Members {
 		if i := slices.IndexFunc(m.PeerURLs, func(peer string) bool { return answers[peer].Reply == recover.PeerRuns }); i >= 0 {
-			found = append(found, recover.Obstacle{Kind: nodecheck.LostKind, Member: m.Label(), Problem: "its etcd still answers at " + m.PeerURLs[i], Fix: fix})
+			found = append(found, nodecheck.Obstacle{Kind: nodecheck.LostKind, Member: m.Label(), Problem: "its etcd still answers at " + m.PeerURLs[i], Fix: fix})
 		}
 	}
 	if found == nil && noAPIServer == nil {
-		found = append(found, recover.Obstacle{Kind: nodecheck.LostKind, Member: plan.Endpoint.Address, Problem: "an API server of this cluster still answers there", Fix: fix})
+		found = append(found, nodecheck.Obstacle{Kind: nodecheck.LostKind, Member: plan.Endpoint.Address,
+			Problem: "an API server of this cluster still answers there", Fix: fix})
 	}
 	return found
 }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // file is a file for the machine.
@@ -52,7 +52,7 @@ var (
 	// systemCAs matches the folders in which each machine has its own bundles.
 	systemCAs = regexp.MustCompile(`^/etc/(ssl/certs|pki/(tls/certs|ca-trust)|ca-certificates)/`)
 	// ownFolders matches what a rebuild never copies from /etc/kubernetes.
-	ownFolders = regexp.MustCompile(`^` + recover.Kubernetes + `/(manifests|recover|tmp)(/|$)`)
+	ownFolders = regexp.MustCompile(`^` + nodecheck.Kubernetes + `/(manifests|recover|tmp)(/|$)`)
 )
 
 func inside(dir, file string) bool { return strings.HasPrefix(file, strings.TrimSuffix(dir, "/")+"/") }
@@ -68,7 +68,7 @@ func sharedKeys(dir string) (paths []string) {
 // madeAnew returns the files that kubeadm makes for each node.
 func madeAnew(dir string) (paths []string) {
 	for name := range strings.FieldsSeq("kubelet admin super-admin bootstrap-kubelet controller-manager scheduler") {
-		paths = append(paths, path.Join(recover.Kubernetes, name+".conf"))
+		paths = append(paths, path.Join(nodecheck.Kubernetes, name+".conf"))
 	}
 	for name := range strings.FieldsSeq("apiserver apiserver-kubelet-client apiserver-etcd-client front-proxy-client etcd/server etcd/peer etcd/healthcheck-client") {
 		paths = append(paths, path.Join(dir, name+".crt"), path.Join(dir, name+".key"))
@@ -89,7 +89,7 @@ func (p *Plan) chooseFiles(o *old) error {
 	)
 	forReview := o.usedBy(p.otherPods(o, chosen)...)
 	for _, name := range slices.Sorted(maps.Keys(o.files)) {
-		f, own := o.files[name], inside(recover.Kubernetes, name)
+		f, own := o.files[name], inside(nodecheck.Kubernetes, name)
 		if name == keys { // only its folder may have protected it, and the modes of folders are not stored
 			f.Mode &= 0o600
 		}
@@ -174,7 +174,7 @@ var absolutePath = regexp.MustCompile(`/[^\s,:;="']+`)
 
 // usedBy returns the files that pods name or mount singly, and those in their folders that such a file names in turn.
 func (o *old) usedBy(pods ...*corev1.Pod) (used []string) {
-	folders := []string{recover.Kubernetes}
+	folders := []string{nodecheck.Kubernetes}
 	for _, pod := range pods {
 		for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 			words := slices.Concat(c.Command, c.Args)

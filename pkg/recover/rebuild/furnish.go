@@ -18,12 +18,13 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 const (
-	superAdminFile     = recover.Kubernetes + "/super-admin.conf"
-	kubeletFile        = recover.Kubernetes + "/kubelet.conf"
+	superAdminFile     = nodecheck.Kubernetes + "/super-admin.conf"
+	kubeletFile        = nodecheck.Kubernetes + "/kubelet.conf"
 	kubeletCertificate = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 )
 
@@ -166,7 +167,7 @@ func (s site) sync(paths ...string) error {
 
 // hold puts the manifests where the kubelet doesn't see them, and hands them over to the recovery.
 func (s site) hold(manifests map[node.Part]string) error {
-	host := node.StaticPods{Kubernetes: s.at(recover.Kubernetes)}
+	host := node.StaticPods{Kubernetes: s.at(nodecheck.Kubernetes)}
 	for _, part := range parts() {
 		if err := node.WriteFile(host.Held(part), manifests[part]); err != nil {
 			return err

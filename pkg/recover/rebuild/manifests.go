@@ -21,11 +21,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
-const manifestsDir = recover.Kubernetes + "/manifests"
+const manifestsDir = nodecheck.Kubernetes + "/manifests"
 
 // editFiles is the next step if the files need a change that a rebuild can't make.
 const editFiles = "correct that in a copy of the node files, and pass it as a tar file with --node-files"
@@ -35,7 +34,7 @@ func parts() []node.Part {
 }
 
 func manifestFile(part node.Part) string {
-	return node.StaticPods{Kubernetes: recover.Kubernetes}.Config(part)
+	return node.StaticPods{Kubernetes: nodecheck.Kubernetes}.Config(part)
 }
 
 func manifestFiles() (paths []string) {

@@ -330,8 +330,8 @@ func TestCheckSendsNoKey(t *testing.T) {
 
 // What the plan has only warned of must not stop the rebuild once the machine is prepared.
 func TestJobLeavesKeysToThePlan(t *testing.T) {
-	r := Request{Options: recover.Options{Overruled: []recover.ObstacleKind{nodecheck.LostKind}}}
-	if got := r.job().Overruled; !slices.Equal(got, []recover.ObstacleKind{nodecheck.LostKind, nodecheck.CAKind}) {
+	r := Request{Options: recover.Options{Overruled: []nodecheck.ObstacleKind{nodecheck.LostKind}}}
+	if got := r.job().Overruled; !slices.Equal(got, []nodecheck.ObstacleKind{nodecheck.LostKind, nodecheck.CAKind}) {
 		t.Errorf("it overrules %q", got)
 	}
 }

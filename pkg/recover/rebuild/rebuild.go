@@ -44,7 +44,7 @@ func (r Request) job() recover.RemoteJob {
 	job.Snapshot = "" // that file is on the caller's machine
 	// Package fitting has compared the keys with the data, and the plan warns of tokens that were no longer valid. The node
 	// would take those for a sign of another cluster, because its key file is new.
-	job.Overruled = slices.Concat(r.Overruled, []recover.ObstacleKind{nodecheck.CAKind})
+	job.Overruled = slices.Concat(r.Overruled, []nodecheck.ObstacleKind{nodecheck.CAKind})
 	return job
 }
 
@@ -73,7 +73,7 @@ func Open(ctx context.Context, target node.Target, program *node.Binary, notice 
 	return m, errors.Join(failed...)
 }
 
-// Check returns a [recover.ObstacleError] if something on the machine is in the way. It sends no key, and changes nothing.
+// Check returns a [nodecheck.ObstacleError] if something on the machine is in the way. It sends no key, and changes nothing.
 func (m *Machine) Check(ctx context.Context, p *Plan, r Request) error {
 	a, err := m.ask(ctx, request{Op: opCheck, Order: p.order.withoutContents()})
 	if err != nil {
@@ -133,9 +133,9 @@ func (m *Machine) jobs(ctx context.Context, p *Plan, r Request, send Send) ([]re
 }
 
 // explainKubelet corrects the advice to start the kubelet. It has just been started, so it has exited.
-func explainKubelet(found []recover.Obstacle) []recover.Obstacle {
+func explainKubelet(found []nodecheck.Obstacle) []nodecheck.Obstacle {
 	for i, o := range found {
-		if o.Kind == recover.NoKubelet {
+		if o.Kind == nodecheck.KubeletKind {
 			found[i].Fix = "find out why it has exited, such as swap or a stopped container runtime: journalctl -u kubelet"
 		}
 	}
@@ -144,7 +144,7 @@ func explainKubelet(found []recover.Obstacle) []recover.Obstacle {
 
 // nodes opens the prepared machine as the only node of a recovery.
 func (m *Machine) nodes(ctx context.Context) ([]*recover.Remote, error) {
-	nodes, failed := recover.OpenNodesWith(ctx, []recover.Target{{Name: m.target.Name, Shell: recover.Shell(m.target.Shell)}}, m.program, m.notice)
+	nodes, failed := recover.OpenNodesWith(ctx, []node.Target{{Name: m.target.Name, Shell: m.target.Shell}}, m.program, m.notice)
 	return nodes, errors.Join(failed...)
 }
 

@@ -8,20 +8,21 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // The files of a rebuild on its machine.
 const (
-	home        = recover.Kubernetes + "/recover"
+	home        = nodecheck.Kubernetes + "/recover"
 	recordFile  = home + "/rebuild.json"
 	journalFile = home + "/journal.json"
 	// ConfigFile has kubeadm's configuration of the node.
 	ConfigFile = home + "/kubeadm.conf"
 	// AdminFile is the administrator's kubeconfig.
-	AdminFile = recover.Kubernetes + "/admin.conf"
+	AdminFile = nodecheck.Kubernetes + "/admin.conf"
 	// ReviewDir has the old node's other static pods. Their own files are below it, with their whole paths.
-	ReviewDir = recover.Kubernetes + "/review"
+	ReviewDir = nodecheck.Kubernetes + "/review"
 )
 
 // Stage is how far a machine's rebuild has come.
@@ -63,7 +64,8 @@ func (s site) state() (st state, err error) {
 	if r == nil {
 		return st, err
 	}
-	if st.journal, err = recover.ReadJournal(s.at(recover.Kubernetes)); err != nil {
+	st.journal, err = recover.ReadJournal(s.at(nodecheck.Kubernetes))
+	if err != nil {
 		return st, err
 	}
 	switch j, sameCluster := st.journal, s.holds(r.Authority); {
@@ -73,7 +75,7 @@ func (s site) state() (st state, err error) {
 		if !s.hasJoined() {
 			st.attempt = r
 		}
-	case sameCluster && !j.UnderWay() && s.has(node.StaticPods{Kubernetes: recover.Kubernetes}.Config(node.Etcd)):
+	case sameCluster && !j.UnderWay() && s.has(node.StaticPods{Kubernetes: nodecheck.Kubernetes}.Config(node.Etcd)):
 		st.stage, st.record = Restored, r
 	}
 	return st, nil

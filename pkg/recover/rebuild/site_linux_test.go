@@ -22,6 +22,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
@@ -97,12 +98,12 @@ func (s testSite) wantStage(want Stage) {
 // recoverTo does to the journal and the manifests what a recovery does.
 func (s testSite) recoverTo(phase recover.Phase) {
 	s.t.Helper()
-	journal, err := recover.ReadJournal(s.at(recover.Kubernetes))
+	journal, err := recover.ReadJournal(s.at(nodecheck.Kubernetes))
 	s.must(err)
 	journal.State.Plan, journal.State.Phase = &recover.Plan{ID: "x"}, phase
 	s.must(node.Save(s.at(journalFile), journal))
 	if phase == recover.Done {
-		s.must(node.StaticPods{Kubernetes: s.at(recover.Kubernetes)}.Release(parts()...))
+		s.must(node.StaticPods{Kubernetes: s.at(nodecheck.Kubernetes)}.Release(parts()...))
 	}
 }
 
@@ -118,7 +119,7 @@ func TestInterrupted(t *testing.T) {
 	if !strings.Contains(want[kubeletFile], "https://10.0.0.2:6443") || want["/etc/kubernetes/recover/etcd.yaml"] != second.Manifests[node.Etcd] {
 		t.Errorf("the machine has %q", want)
 	}
-	journal, err := recover.ReadJournal(clean.at(recover.Kubernetes))
+	journal, err := recover.ReadJournal(clean.at(nodecheck.Kubernetes))
 	if err != nil || !journal.State.Bare || journal.Node.Member != "renamed" || journal.Node.APIServer != "10.0.0.2:6443" || journal.Node.DataDir != "/var/lib/etcd" {
 		t.Errorf("the journal is %+v: %v", journal, err)
 	}
@@ -237,7 +238,7 @@ func TestAdviceForOtherCertificatesDir(t *testing.T) {
 }
 
 func TestAdviceForKubeletThatExits(t *testing.T) {
-	found := explainKubelet([]recover.Obstacle{{Kind: recover.NoSpace, Fix: "free some"}, {Kind: recover.NoKubelet, Fix: "start it"}})
+	found := explainKubelet([]nodecheck.Obstacle{{Kind: nodecheck.SpaceKind, Fix: "free some"}, {Kind: nodecheck.KubeletKind, Fix: "start it"}})
 	if found[0].Fix != "free some" || !strings.HasSuffix(found[1].Fix, "journalctl -u kubelet") {
 		t.Errorf("%+v", found)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // Job is the restart of a node's member with another manifest. The node saves it before each change.
@@ -36,7 +36,7 @@ func (j *Job) running() bool { return j != nil && j.Ended.IsZero() }
 type machine struct {
 	node.Host
 	every time.Duration
-	probe func(context.Context) recover.Probe
+	probe func(context.Context) nodecheck.Probe
 	save  func(*Job) error
 }
 

@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // Where kubeadm keeps the settings from which an upgrade writes new manifests.
@@ -114,7 +114,7 @@ func (r *Rollout) Remember(ctx context.Context, flags Flags, dryRun bool) (chang
 }
 
 // rememberHere asks the node's own API server, as its administrator.
-func rememberHere(ctx context.Context, n *recover.Node, flags Flags, dryRun bool) remembrance {
+func rememberHere(ctx context.Context, n *nodecheck.Node, flags Flags, dryRun bool) remembrance {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	config, err := input.RESTConfig("https://"+n.APIServer, filepath.Join(n.Kubernetes, "admin.conf"))

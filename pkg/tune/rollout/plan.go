@@ -12,8 +12,8 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 )
 
@@ -47,7 +47,7 @@ type Step struct {
 func AdmitNodes(nodes []*Node) error {
 	for _, n := range nodes {
 		if len(n.Obstacles) > 0 {
-			return &recover.ObstacleError{Obstacles: n.Obstacles}
+			return &nodecheck.ObstacleError{Obstacles: n.Obstacles}
 		}
 		if _, err := parsePod(n.Manifest); err != nil { // its process can't be found either
 			return fmt.Errorf("%w on %s: %w", ErrManifest, n.Member, err)

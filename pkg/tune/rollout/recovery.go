@@ -7,7 +7,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -19,7 +19,7 @@ const recovering node.Lock = node.Home + "/recovering"
 //
 // [Work] looks for the lock after its process exists, and GiveWay looks for that process after it has the lock. So one
 // of them always sees the other.
-func GiveWay(ctx context.Context, n *recover.Node, notice func(command.Text)) (release func()) {
+func GiveWay(ctx context.Context, n *nodecheck.Node, notice func(command.Text)) (release func()) {
 	release, err := recovering.Take(ctx, time.Second)
 	if err != nil { // another process of a recovery has it, and the second one fails at their port
 		release = func() {}

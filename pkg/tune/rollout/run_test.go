@@ -15,7 +15,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // plane is a cluster in which a restart takes one look, and always passes the leadership on.
@@ -36,7 +36,7 @@ func newPlane(flags ...string) *plane {
 		for _, flag := range flags {
 			manifest += "    - " + flag + "\n"
 		}
-		p.states = append(p.states, State{Member: fmt.Sprint("node", i), Manifest: manifest, Running: true, Probe: recover.Probe{Quorum: true, Leads: i == 0}})
+		p.states = append(p.states, State{Member: fmt.Sprint("node", i), Manifest: manifest, Running: true, Probe: nodecheck.Probe{Quorum: true, Leads: i == 0}})
 	}
 	return p
 }
@@ -226,7 +226,7 @@ func TestRefusals(t *testing.T) {
 		"a small quota":               {CheckRoom(Flags{quotaFlag: "8"}, of(members)), ErrValue},
 		"the default quota":           {CheckRoom(Flags{quotaFlag: "0"}, of(members)), ErrValue},
 		"small requests":              {CheckLimits(Flags{"max-request-bytes": "10"}), ErrValue},
-		"a forced cluster":            {AdmitNodes([]*Node{{State: State{Obstacles: []recover.Obstacle{{Kind: recover.ForcedCluster}}}}}), recover.ErrRefused},
+		"a forced cluster":            {AdmitNodes([]*Node{{State: State{Obstacles: []nodecheck.Obstacle{{Kind: nodecheck.ForcedKind}}}}}), nodecheck.ErrRefused},
 		"a script":                    {AdmitNodes([]*Node{{State: State{Member: "node0", Manifest: "kind: Pod\nspec: {containers: [{command: [sh, -c, etcd]}]}"}}}), ErrManifest},
 		"one that is full":            {Admit(r.Nodes[:1], full(members[:1]), false), nil},
 		"two that are full":           {Admit(r.Nodes[:2], full(members[:2]), false), nil},
@@ -259,13 +259,13 @@ func (h host) EtcdProcess(manifest string) int {
 
 func TestJob(t *testing.T) {
 	t.Parallel()
-	works := recover.Probe{Quorum: true, Answers: true}
+	works := nodecheck.Probe{Quorum: true, Answers: true}
 	pids := 0
 	for name, test := range map[string]struct {
 		file     string // at the start
 		failure  string // saved by an earlier process
 		pid      func() int
-		probe    recover.Probe // with the new manifest
+		probe    nodecheck.Probe // with the new manifest
 		says     string
 		wantFile string
 	}{
@@ -273,9 +273,9 @@ func TestJob(t *testing.T) {
 		"killed after the write":   {"new", "", func() int { return 7 }, works, "", "new"},
 		"it doesn't start":         {"old", "", func() int { return 0 }, works, "did not start", "old"},
 		"it keeps crashing":        {"old", "", func() int { pids++; return pids }, works, "kept restarting", "old"},
-		"it finds no leader":       {"old", "", func() int { return 7 }, recover.Probe{Answers: true}, "did not become healthy", "old"},
-		"it breaks the API server": {"old", "", func() int { return 7 }, recover.Probe{Quorum: true}, "API server", "old"},
-		"etcd is full":             {"old", "", func() int { return 7 }, recover.Probe{Quorum: true}, "", "new"},
+		"it finds no leader":       {"old", "", func() int { return 7 }, nodecheck.Probe{Answers: true}, "did not become healthy", "old"},
+		"it breaks the API server": {"old", "", func() int { return 7 }, nodecheck.Probe{Quorum: true}, "API server", "old"},
+		"etcd is full":             {"old", "", func() int { return 7 }, nodecheck.Probe{Quorum: true}, "", "new"},
 		"killed while going back":  {"new", "earlier", func() int { return 7 }, works, "earlier", "old"},
 		"undone by hand":           {"old", "", func() int { return 7 }, works, "interrupted", "old"},
 		"found days later":         {"old", "", func() int { return 7 }, works, "before it began", "old"},
@@ -295,8 +295,8 @@ func TestJob(t *testing.T) {
 		}
 		err := errors.Join(node.WriteFile(file, test.file), job.do(t.Context(), machine{
 			Host: host{file: file, pid: test.pid}, every: time.Millisecond, save: func(j *Job) error { saved = *j; return nil },
-			probe: func(context.Context) recover.Probe {
-				return map[string]recover.Probe{"old": works, "new": test.probe}[read()]
+			probe: func(context.Context) nodecheck.Probe {
+				return map[string]nodecheck.Probe{"old": works, "new": test.probe}[read()]
 			},
 		}))
 		if err != nil || saved.running() || read() != test.wantFile || saved.RolledBack != (test.wantFile == "old") ||
@@ -323,7 +323,7 @@ func TestAbort(t *testing.T) {
 		job := &Job{Before: "old", After: "new", Begun: true, Failure: test.failure}
 		err := errors.Join(node.WriteFile(file, test.file), job.abort(t.Context(), machine{
 			Host: host{file: file, pid: func() int { return 7 }}, save: func(j *Job) error { saved = *j; return nil },
-			probe: func(context.Context) recover.Probe { return recover.Probe{Quorum: test.quorum} },
+			probe: func(context.Context) nodecheck.Probe { return nodecheck.Probe{Quorum: test.quorum} },
 		}))
 		if text, _ := os.ReadFile(file); err != nil || saved.running() || string(text) != test.wantFile || !strings.Contains(saved.outcome(), test.says) {
 			t.Errorf("%s: the manifest is %q; %s, %v", name, text, saved.outcome(), err)

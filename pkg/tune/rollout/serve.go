@@ -13,7 +13,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // ServeCommand is the hidden command that runs [Serve], with WorkArgument [Work], and with TunnelArgument [Tunnel].
@@ -46,12 +45,12 @@ type request struct {
 
 // State is what a node reports.
 type State struct {
-	recover.Probe
+	nodecheck.Probe
 	Member         string
 	Host           string // where the other members reach it; empty if the node's program doesn't say
 	File, Manifest string // of etcd
 	Running        bool   // etcd's process has the arguments in Manifest
-	Obstacles      []recover.Obstacle
+	Obstacles      []nodecheck.Obstacle
 	Job            *Job   // the last one; nil if there is none
 	Rejected       string // what etcd says about the flags to check, if it doesn't accept them
 	Remembered     remembrance
@@ -59,25 +58,36 @@ type State struct {
 }
 
 // Serve answers one request, on a node.
-func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
+func Serve(ctx context.Context, in io.Reader, out io.Writer, recovers nodecheck.RecoveryTest) error {
 	var r request
 	if err := json.NewDecoder(in).Decode(&r); err != nil {
 		return fmt.Errorf("read the request: %w", err)
 	}
-	s, err := serve(ctx, r)
+	s, err := serve(ctx, r, recovers)
 	if err != nil {
 		s.Refusal = err.Error()
 	}
 	return json.NewEncoder(out).Encode(s)
 }
 
-func serve(ctx context.Context, r request) (s State, err error) {
-	here, journal, err := recover.Here()
+var errRecovery = errors.New("a recovery is under way; run this again when it has ended")
+
+// readIdle reads this node, unless a recovery is under way. That may have moved its manifests away.
+func readIdle(recovers nodecheck.RecoveryTest) (*nodecheck.Node, error) {
+	underWay, err := recovers(nodecheck.Kubernetes)
 	if err != nil {
-		return s, errors.New(strings.TrimPrefix(err.Error(), recover.ErrUnsupported.Error()+": "))
+		return nil, err
 	}
-	if journal.UnderWay() || recovering.Held() {
-		return s, errors.New("a recovery is under way; run this again when it has ended")
+	if underWay || recovering.Held() {
+		return nil, errRecovery
+	}
+	return nodecheck.ReadNode("/")
+}
+
+func serve(ctx context.Context, r request, recovers nodecheck.RecoveryTest) (s State, err error) {
+	here, err := readIdle(recovers)
+	if err != nil {
+		return s, errors.New(strings.TrimPrefix(err.Error(), nodecheck.ErrUnsupported.Error()+": "))
 	}
 	if !here.Runner().Pod(node.Etcd) {
 		return s, errors.New("no static pod runs its etcd")
@@ -85,9 +95,9 @@ func serve(ctx context.Context, r request) (s State, err error) {
 	host := hostOf(here)
 	s = State{Member: here.Member, Host: here.Host, File: host.Config(node.Etcd), Probe: here.Probe(ctx)}
 	// What a recovery can't start with, a restart can't either. The API server is not restarted, and Job shows a restart.
-	others := nodecheck.Credentials(host)
-	s.Obstacles = slices.DeleteFunc(here.Obstacles(), func(o recover.Obstacle) bool {
-		return o.Kind == recover.UnknownKeys || o.Kind == node.RestartObstacle || slices.Contains(others, nodecheck.Finding{Problem: o.Problem, Fix: o.Fix})
+	others := here.Own(nodecheck.Credentials(host)...)
+	s.Obstacles = slices.DeleteFunc(here.Obstacles(), func(o nodecheck.Obstacle) bool {
+		return o.Kind == nodecheck.EncryptionKind || o.Kind == nodecheck.RestartKind || slices.Contains(others, o)
 	})
 	if info, err := os.Lstat(s.File); err == nil && !info.Mode().IsRegular() {
 		return s, errors.New(s.File + " is a link; put the file itself there")
@@ -130,13 +140,13 @@ func serve(ctx context.Context, r request) (s State, err error) {
 
 // Tunnel connects in and out to this node's etcd.
 func Tunnel(ctx context.Context, in io.Reader, out io.Writer) error {
-	return node.Tunnel(ctx, node.StaticPods{Kubernetes: recover.Kubernetes}, in, out)
+	return node.Tunnel(ctx, node.StaticPods{Kubernetes: nodecheck.Kubernetes}, in, out)
 }
 
 // hostOf returns how a node runs etcd. The caller plans changes to a manifest, so only static pods will do.
-func hostOf(n *recover.Node) node.Host { return node.StaticPods{Kubernetes: n.Kubernetes} }
+func hostOf(n *nodecheck.Node) node.Host { return node.StaticPods{Kubernetes: n.Kubernetes} }
 
-func machineOf(n *recover.Node) machine {
+func machineOf(n *nodecheck.Node) machine {
 	return machine{Host: hostOf(n), every: time.Second / 2, probe: n.Probe, save: saveJob}
 }
 
@@ -158,7 +168,7 @@ func startWorker(ctx context.Context) error {
 }
 
 // Work does this node's job, if it has one that has not ended, and no recovery is under way.
-func Work(ctx context.Context) error {
+func Work(ctx context.Context, recovers nodecheck.RecoveryTest) error {
 	unlock, err := node.Restarting.Take(ctx, time.Second)
 	if err != nil {
 		return nil // another process does it
@@ -168,8 +178,11 @@ func Work(ctx context.Context) error {
 	if err != nil || !job.running() {
 		return err
 	}
-	here, journal, err := recover.Here()
-	if err != nil || journal.UnderWay() || recovering.Held() {
+	here, err := readIdle(recovers)
+	if errors.Is(err, errRecovery) {
+		return nil
+	}
+	if err != nil {
 		return err
 	}
 	return job.do(ctx, machineOf(here))

@@ -1,11 +1,10 @@
-package recover
+package check
 
 import (
 	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"net"
 	"net/url"
@@ -19,7 +18,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
-	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // k3sFlags are the values of k3s's own flags.
@@ -32,7 +30,7 @@ func (f k3sFlags) passed(list, name string) string { return command.Passed(f[lis
 
 // readK3s makes n a server of k3s. It returns why that can't be recovered.
 func (n *Node) readK3s(c discover.LocalCluster) error {
-	own, system := k3sFlags(c.Flags), n.service.System()
+	own, system := k3sFlags(c.Flags), n.Service.System()
 	is := func(flag string) bool {
 		set, _ := strconv.ParseBool(own.last(flag)) // k3s would not start with another value
 		return set
@@ -41,10 +39,10 @@ func (n *Node) readK3s(c discover.LocalCluster) error {
 		return errors.New("this server of k3s runs etcd, but no API server")
 	}
 	flags := node.K3sFlags(system.Home())
-	maps.Copy(flags[node.Etcd], n.service.Flags[node.Etcd])
+	maps.Copy(flags[node.Etcd], n.Service.Flags[node.Etcd])
 	server := flags[node.APIServer]
 	if is("secrets-encryption") {
-		server["encryption-provider-config"] = nodecheck.K3sEncryption(system)
+		server["encryption-provider-config"] = K3sEncryption(system)
 	}
 	for _, flag := range []string{"encryption-provider-config", "etcd-prefix"} {
 		server[flag] = cmp.Or(own.passed("kube-apiserver-arg", flag), server[flag])
@@ -55,7 +53,7 @@ func (n *Node) readK3s(c discover.LocalCluster) error {
 	if text, err := os.ReadFile(own.last("token-file")); err == nil {
 		token = string(text)
 	}
-	n.kind, n.service.Flags, n.service.Resets, n.service.Bootstrap = node.K3s, flags, is("cluster-reset"), nodecheck.BootstrapKey(token)
+	n.Kind, n.Service.Flags, n.Service.Resets, n.Service.Bootstrap = node.K3s, flags, is("cluster-reset"), BootstrapKey(token)
 	if len(n.PeerURLs) > 0 {
 		return nil
 	}
@@ -79,25 +77,7 @@ func (n *Node) assumeK3sMember(c discover.LocalCluster) error {
 		return err
 	}
 	n.PeerURLs = []string{"https://" + net.JoinHostPort(address, "2380")}
-	n.Member = fmt.Sprintf("%s-%.4x", n.service.Node, sha256.Sum256([]byte(address)))
-	n.service.Flags[node.Etcd]["listen-metrics-urls"] = "http://" + net.JoinHostPort(loopback.Hostname(), "2381")
+	n.Member = fmt.Sprintf("%s-%.4x", n.Service.Node, sha256.Sum256([]byte(address)))
+	n.Service.Flags[node.Etcd]["listen-metrics-urls"] = "http://" + net.JoinHostPort(loopback.Hostname(), "2381")
 	return nil
-}
-
-// copiedAtStart returns the bytes that k3s needs to start with the data of a snapshot of this size. It copies its whole
-// data directory, which then has the old data, the new, and the snapshot.
-func (n *Node) copiedAtStart(size int64) int64 {
-	if n.kind != node.K3s {
-		return 0
-	}
-	room := 2 * size
-	_ = filepath.WalkDir(n.DataDir, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !strings.Contains(path, "/recover/received/") && path != n.SnapshotPath() {
-			if info, err := entry.Info(); err == nil { // a running etcd deletes old logs
-				room += info.Size()
-			}
-		}
-		return nil
-	})
-	return room
 }

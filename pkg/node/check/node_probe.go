@@ -1,4 +1,4 @@
-package recover
+package check
 
 import (
 	"bytes"
@@ -15,20 +15,22 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
-// healthy reports whether etcd has a leader and answers a read that needs a quorum.
-func (n *Node) healthy(ctx context.Context) bool {
-	quorum, _ := n.askQuorum(ctx) // without an answer, it is not known to be healthy
+// HasQuorum reports whether etcd has a leader and answers a read that needs a quorum.
+func (n *Node) HasQuorum(ctx context.Context) bool {
+	quorum, _ := n.AskQuorum(ctx) // without an answer, it is not known to be healthy
 	return quorum
 }
 
-// askQuorum is healthy, with the error of the request.
-func (n *Node) askQuorum(ctx context.Context) (bool, error) {
-	body, err := n.health(ctx, "exclude=NOSPACE")
+// AskQuorum is [Node.HasQuorum], with the error of the request.
+func (n *Node) AskQuorum(ctx context.Context) (bool, error) {
+	body, err := n.AskHealth(ctx, "exclude=NOSPACE")
 	return err == nil && bytes.Contains(body, []byte(`"health":"true"`)), err
 }
 
@@ -42,14 +44,14 @@ type Probe struct {
 // Probe asks the node's etcd and API server. It reads no data.
 func (n *Node) Probe(ctx context.Context) Probe {
 	metrics, _ := n.page(ctx, strings.TrimSuffix(n.Health, "health")+"metrics") // an etcd that doesn't answer doesn't lead
-	return Probe{Quorum: n.healthy(ctx), Leads: bytes.Contains(metrics, []byte("\netcd_server_is_leader 1")), Answers: n.answers(ctx) == nil}
+	return Probe{Quorum: n.HasQuorum(ctx), Leads: bytes.Contains(metrics, []byte("\netcd_server_is_leader 1")), Answers: n.AskAPIServer(ctx) == nil}
 }
 
 var runningVersion = regexp.MustCompile(`\netcd_server_version{server_version="(3\.[4-7])\.`)
 
-// etcdVersion returns the minor version of this node's etcd, or "". If the image doesn't say it, a running etcd does.
-func (n *Node) etcdVersion(ctx context.Context) string {
-	if version := n.host().EtcdVersion(); version != "" {
+// EtcdVersion returns the minor version of this node's etcd, or "". If the image doesn't say it, a running etcd does.
+func (n *Node) EtcdVersion(ctx context.Context) string {
+	if version := n.Runner().EtcdVersion(); version != "" {
 		return version
 	}
 	metrics, _ := n.page(ctx, strings.TrimSuffix(n.Health, "health")+"metrics") // it may be down
@@ -59,7 +61,8 @@ func (n *Node) etcdVersion(ctx context.Context) string {
 	return ""
 }
 
-func (n *Node) health(ctx context.Context, query string) ([]byte, error) {
+// AskHealth returns etcd's page /health for a query.
+func (n *Node) AskHealth(ctx context.Context, query string) ([]byte, error) {
 	return n.page(ctx, n.Health+"?"+query)
 }
 
@@ -67,7 +70,7 @@ func (n *Node) health(ctx context.Context, query string) ([]byte, error) {
 func (n *Node) page(ctx context.Context, url string) ([]byte, error) {
 	transport := &http.Transport{DisableKeepAlives: true} // without a proxy: the address may be the node's own
 	if strings.HasPrefix(n.Health, "https:") {
-		config, err := node.LoadTLS(n.etcdAuthority(), n.file(node.APIServer, "etcd-certfile"), n.file(node.APIServer, "etcd-keyfile"))
+		config, err := node.LoadTLS(n.EtcdCA(), n.File(node.APIServer, "etcd-certfile"), n.File(node.APIServer, "etcd-keyfile"))
 		if err != nil {
 			return nil, err
 		}
@@ -76,16 +79,16 @@ func (n *Node) page(ctx context.Context, url string) ([]byte, error) {
 	return get(ctx, &http.Client{Transport: transport}, url)
 }
 
-// answers returns nil when the node's own API server is ready. It may refuse anonymous requests, and the administrator's
+// AskAPIServer returns nil when the node's own API server is ready. It may refuse anonymous requests, and the administrator's
 // certificate may have expired: neither says anything about the state that it serves.
-func (n *Node) answers(ctx context.Context) error {
-	authority, err := os.ReadFile(n.authority())
+func (n *Node) AskAPIServer(ctx context.Context) error {
+	authority, err := os.ReadFile(n.KubernetesCA())
 	if err != nil {
 		return err
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority)
-	if own, err := os.ReadFile(n.file(node.APIServer, "tls-cert-file")); err == nil { // it may be from another CA
+	if own, err := os.ReadFile(n.File(node.APIServer, "tls-cert-file")); err == nil { // it may be from another CA
 		roots.AppendCertsFromPEM(own)
 	}
 	client := &http.Client{Transport: &http.Transport{
@@ -95,7 +98,7 @@ func (n *Node) answers(ctx context.Context) error {
 	if _, err := get(ctx, client, ready); err != nil {
 		return err
 	}
-	api, err := n.kubernetes()
+	api, err := n.Client()
 	if err != nil {
 		return nil
 	}
@@ -108,6 +111,22 @@ func (n *Node) answers(ctx context.Context) error {
 	case err != nil: // it may have crashed between the two requests
 		_, err = get(ctx, client, ready)
 	}
+	return err
+}
+
+// Client returns a client of this node's own API server, as its administrator.
+func (n *Node) Client() (coreclient.CoreV1Interface, error) {
+	config, err := input.RESTConfig("https://"+n.APIServer, n.Runner().Keys().Admin)
+	if err != nil {
+		return nil, err
+	}
+	config.Timeout, config.QPS, config.Burst = 10*time.Second, 200, 200
+	return coreclient.NewForConfig(config)
+}
+
+// AskKubelet returns nil if the node's kubelet answers.
+func (n *Node) AskKubelet(ctx context.Context) error {
+	_, err := get(ctx, http.DefaultClient, n.Kubelet)
 	return err
 }
 

@@ -1,7 +1,8 @@
-package recover
+package check
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -13,20 +14,29 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
-// findNode reads this node's layout from its disk.
-func findNode() (*Node, error) {
-	local, err := discover.ReadNode("/")
+// ErrUnsupported is returned on nodes that neither kubeadm nor k3s has set up.
+var ErrUnsupported = errors.New("recover supports only control plane nodes that kubeadm or k3s has set up")
+
+// ManagedError is returned if another tool manages the etcd.
+type ManagedError struct{ Owner discover.Owner }
+
+func (e *ManagedError) Error() string { return e.Owner.Kind + " manages this etcd" }
+
+// ReadNode reads the control plane node whose disk is at root. It refuses one that this program can't stop and start.
+func ReadNode(root string) (*Node, error) {
+	local, err := discover.ReadNode(root)
 	if err != nil {
 		return nil, err
 	}
-	return nodeOf(local, Kubernetes)
+	return nodeOf(local, filepath.Join(root, Kubernetes))
 }
 
-// nodeOf takes kubernetes for a node whose etcd has no manifest. It is as for [ReadJournal].
+// nodeOf takes kubernetes for a node whose etcd has no manifest.
 func nodeOf(local *discover.Local, kubernetes string) (*Node, error) {
 	at := slices.IndexFunc(local.Clusters, func(c discover.LocalCluster) bool { return c.Name == "main" })
 	if at < 0 {
@@ -45,16 +55,17 @@ func nodeOf(local *discover.Local, kubernetes string) (*Node, error) {
 	pod := c.Pods[0]
 	n := &Node{
 		Member: c.MemberName, Host: restore.Target{PeerURLs: pod.PeerURLs}.Host(), PeerURLs: pod.PeerURLs, DataDir: c.DataDir,
-		LogDir: pod.LogDir, Kubernetes: filepath.Dir(filepath.Dir(c.Manifest)), Kubelet: kubeletHealth,
+		LogDir: pod.LogDir, Kubernetes: filepath.Dir(filepath.Dir(c.Manifest)), Kubelet: KubeletHealth,
 	}
-	if !slices.ContainsFunc(clientParts, func(p node.Part) bool { return exists(n.host().Config(p)) }) && !exists(n.host().Keys().Admin) { // as in kubeadm's guide to an external etcd
+	hasManifest := func(p node.Part) bool { return exists(n.Runner().Config(p)) }
+	if !slices.ContainsFunc(kubernetesParts, hasManifest) && !exists(n.Runner().Keys().Admin) { // as in kubeadm's guide to an external etcd
 		return nil, &node.ByHandError{Err: fmt.Errorf("%w: %w", ErrUnsupported, errNoControlPlane)}
 	}
 	pods, err := n.readManifests() // first, because c may have been read from a copy
 	if err != nil {
 		return nil, err
 	}
-	if want := n.host().Config(node.Etcd); c.Manifest != want {
+	if want := n.Runner().Config(node.Etcd); c.Manifest != want {
 		return nil, fmt.Errorf("%w: etcd's manifest is %s, not %s", ErrUnsupported, c.Manifest, want)
 	}
 	n.Health, n.APIServer = discover.HealthURL(pods[node.Etcd]), n.apiServerAddress()
@@ -74,19 +85,45 @@ func nodeOf(local *discover.Local, kubernetes string) (*Node, error) {
 	return n, n.checkLog()
 }
 
+// ReadPods reads a node from its manifests alone, which may be held.
+func ReadPods(pods node.StaticPods) (*Node, error) {
+	pod, err := pods.Manifest(node.Etcd)
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{Kubernetes: pods.Kubernetes, Kubelet: KubeletHealth, Health: discover.HealthURL(pod), heldIn: pods.HeldIn}
+	n.Member, n.PeerURLs = pods.Setting(node.Etcd, "name"), input.List(pods.Setting(node.Etcd, "initial-advertise-peer-urls"), ",")
+	n.Host, n.APIServer = restore.Target{PeerURLs: n.PeerURLs}.Host(), n.apiServerAddress()
+	n.DataDir = n.File(node.Etcd, "data-dir")
+	if dir := n.File(node.Etcd, "wal-dir"); dir != "" && filepath.Clean(dir) != filepath.Join(n.DataDir, "member", "wal") {
+		n.LogDir = filepath.Clean(dir)
+	}
+	return n, nil
+}
+
+// checkLog refuses a LogDir that is the member's own folder under another name. Replacing one would delete the other.
+func (n *Node) checkLog() error {
+	own := filepath.Join(n.DataDir, "member", "wal")
+	a, _ := os.Stat(own) // a folder that doesn't exist is not the same as any
+	if b, err := os.Stat(n.LogDir); err == nil && os.SameFile(a, b) {
+		return fmt.Errorf("%w: %s and the --wal-dir %s are the same folder; remove the link or the mount between them", ErrRefused, own, n.LogDir)
+	}
+	return nil
+}
+
 // readManifests returns the pod of each part, if each has exactly one manifest. The kubelet would run a copy, such as
 // etcd.yaml.bak, as soon as the original is moved away.
 func (n *Node) readManifests() (map[node.Part]*corev1.Pod, error) {
-	pods, dir := map[node.Part]*corev1.Pod{}, filepath.Dir(n.host().Config(node.APIServer))
+	pods, dir := map[node.Part]*corev1.Pod{}, filepath.Dir(n.Runner().Config(node.APIServer))
 	files, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	for _, part := range allParts {
-		if !n.host().Pod(part) {
+	for _, part := range append([]node.Part{node.Etcd}, kubernetesParts...) {
+		if !n.Runner().Pod(part) {
 			continue
 		}
-		manifest := n.host().Config(part)
+		manifest := n.Runner().Config(part)
 		own, err := discover.ReadStaticPod(manifest)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrUnsupported, err)
@@ -107,24 +144,10 @@ func (n *Node) readManifests() (map[node.Part]*corev1.Pod, error) {
 
 // apiServerAddress returns where the API server is reached on its own node.
 func (n *Node) apiServerAddress() string {
-	flag := func(name string) string { return n.host().Setting(node.APIServer, name) }
+	flag := func(name string) string { return n.Runner().Setting(node.APIServer, name) }
 	host := flag("bind-address")
 	if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
 		host = cmp.Or(flag("advertise-address"), "127.0.0.1")
 	}
 	return net.JoinHostPort(host, cmp.Or(flag("secure-port"), "6443"))
-}
-
-// file returns the path on this node that a part's flag names, or "". findNode has refused settings that can't be read.
-func (n *Node) file(part node.Part, flag string) string {
-	file, _ := n.host().File(part, flag)
-	return file
-}
-
-// etcdAuthority returns the file with the certificate of etcd's CA.
-func (n *Node) etcdAuthority() string { return n.host().Keys().EtcdCA }
-
-// authority returns the file with the certificate of Kubernetes' CA.
-func (n *Node) authority() string {
-	return cmp.Or(n.file(node.ControllerManager, "root-ca-file"), n.file(node.APIServer, "client-ca-file"), filepath.Join(n.Kubernetes, "pki", "ca.crt"))
 }

@@ -1,4 +1,4 @@
-package recover
+package check
 
 import (
 	"cmp"
@@ -17,7 +17,7 @@ import (
 
 var errNoControlPlane = errors.New("this host runs etcd, but is no control plane node")
 
-// serviceNode is nodeOf for a distribution that has a row. kubernetes is as for [ReadJournal].
+// serviceNode is nodeOf for a distribution that has a row.
 func serviceNode(c discover.LocalCluster, kubernetes string) (*Node, error) {
 	system := distro.Of(c.Distro)
 	system.Unit, system.File, system.DataDir = c.Unit, c.SettingsFile, c.DataDir
@@ -38,14 +38,14 @@ func serviceNode(c discover.LocalCluster, kubernetes string) (*Node, error) {
 	pod := c.Pods[0]
 	n := &Node{
 		Member: c.MemberName, PeerURLs: pod.PeerURLs, DataDir: c.DataDir,
-		LogDir: pod.LogDir, Kubernetes: kubernetes, Kubelet: kubeletHealth, kind: node.EtcdService,
-		service: node.Service{
+		LogDir: pod.LogDir, Kubernetes: kubernetes, Kubelet: KubeletHealth, Kind: node.EtcdService,
+		Service: node.Service{
 			Distro: system.ID, Unit: system.Service() + ".service", File: cmp.Or(c.SettingsFile, system.Place()), DataDir: c.DataDir, Node: pod.Node,
 			Flags: map[node.Part]map[string]string{node.Etcd: {}},
 		},
 	}
 	for flag, setting := range pod.Settings {
-		n.service.Flags[node.Etcd][flag] = setting.Value
+		n.Service.Flags[node.Etcd][flag] = setting.Value
 	}
 	if system.ID == distro.K3s {
 		if err := n.readK3s(c); err != nil {
@@ -54,13 +54,13 @@ func serviceNode(c discover.LocalCluster, kubernetes string) (*Node, error) {
 	} else if _, err := n.readManifests(); err != nil {
 		return nil, err
 	}
-	if err := n.service.Check(kubernetes); err != nil {
+	if err := n.Service.Check(kubernetes); err != nil {
 		return nil, byHand(err)
 	}
 	if n.Host = (restore.Target{PeerURLs: n.PeerURLs}).Host(); n.Member == "" || n.Host == "" || !filepath.IsAbs(n.DataDir) {
-		return nil, byHand(fmt.Errorf("%s doesn't give etcd a name, a peer URL and an absolute data directory", n.service.File))
+		return nil, byHand(fmt.Errorf("%s doesn't give etcd a name, a peer URL and an absolute data directory", n.Service.File))
 	}
-	own := n.service.Flags[node.Etcd] // k3s writes the peer URL only at a member's first start
+	own := n.Service.Flags[node.Etcd] // k3s writes the peer URL only at a member's first start
 	own["name"], own["initial-advertise-peer-urls"] = n.Member, strings.Join(n.PeerURLs, ",")
 	n.Health, n.APIServer = n.serviceHealth(c), n.apiServerAddress()
 	return n, n.checkLog()
@@ -68,7 +68,7 @@ func serviceNode(c discover.LocalCluster, kubernetes string) (*Node, error) {
 
 // serviceHealth returns where an etcd outside pods reports its health.
 func (n *Node) serviceHealth(c discover.LocalCluster) string {
-	setting, client := func(flag string) string { return n.host().Setting(node.Etcd, flag) }, c.URL
+	setting, client := func(flag string) string { return n.Runner().Setting(node.Etcd, flag) }, c.URL
 	if c.ServerName != "" { // the certificate is not for the address in that URL
 		client = cmp.Or(cmp.Or(c.Pods[0].ClientURLs...), client)
 	}
