@@ -11,9 +11,15 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/promises"
 )
 
-// The journals of 0caee533 have fields that a Journal doesn't export. test/promises reads the older ones.
+// These journals have fields that a Journal doesn't export. test/promises reads the older ones.
 func TestReleasedJournals(t *testing.T) {
 	t.Parallel()
+	for _, release := range []string{"0caee533", "14088875"} {
+		t.Run(release, func(t *testing.T) { checkReleasedJournals(t, release) })
+	}
+}
+
+func checkReleasedJournals(t *testing.T, release string) {
 	for name, fits := range map[string]func(*Journal) bool{
 		"without-a-node": func(j *Journal) bool {
 			return j.State.Phase == Done && j.State.Vote == Forward && j.untold && slices.Equal(j.State.Plan.Lost, []string{"node2"}) &&
@@ -29,7 +35,7 @@ func TestReleasedJournals(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			kubernetes := filepath.Join("../../test/promises/testdata/0caee533/journals", name)
+			kubernetes := filepath.Join("../../test/promises/testdata", release, "journals", name)
 			j, err := ReadJournal(kubernetes)
 			if err != nil || j == nil || j.State.Plan == nil || !fits(j) {
 				t.Fatalf("got %+v, %v", j, err)

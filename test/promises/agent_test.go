@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/client-go/util/cert"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -24,8 +25,8 @@ import (
 const fromAgent = " --archive indexed --identity archive-key.txt --trusted-writer writer.pub"
 
 func TestReleasedAgentArchive(t *testing.T) {
-	// The node files of 0caee533 have no real keys, so verify finds that they can't rebuild a cluster.
-	for release, verifyCode := range map[string]int{"55795600": 0, "0caee533": 3} {
+	// The recorded node files have no real keys, so verify finds that they can't rebuild a cluster.
+	for release, verifyCode := range map[string]int{"55795600": 0, "0caee533": 3, "14088875": 3} {
 		t.Run(release, func(t *testing.T) {
 			enterArchives(t, release)
 			checkContains(t, run(t, "backups --late-after never -o json --archive indexed"), read(t, "indexed.json"))
@@ -44,7 +45,7 @@ func TestReleasedAgentArchive(t *testing.T) {
 
 // A reader ignores an index that it can't read, so only the segments that it skips show that it has read this one.
 func TestReleasedIndex(t *testing.T) {
-	for _, release := range []string{"55795600", "0caee533"} {
+	for _, release := range []string{"55795600", "0caee533", "14088875"} {
 		t.Run(release, func(t *testing.T) {
 			enterArchives(t, release)
 			archive, contents := openArchive(t, "indexed", agentKeys(t))
@@ -76,7 +77,13 @@ func TestReleasedEditions(t *testing.T) {
 }
 
 func TestReleasedNodeFiles(t *testing.T) {
-	enterArchives(t, "0caee533")
+	for _, release := range []string{"0caee533", "14088875"} {
+		t.Run(release, func(t *testing.T) { checkNodeFiles(t, release) })
+	}
+}
+
+func checkNodeFiles(t *testing.T, release string) {
+	enterArchives(t, release)
 	type exported struct {
 		Node    string
 		LeftOut []nodefiles.Omission
@@ -106,7 +113,13 @@ func TestReleasedNodeFiles(t *testing.T) {
 
 // The key file alone leads to its newest archive. The other tests show that its key opens that.
 func TestReleasedKeyFile(t *testing.T) {
-	enterArchives(t, "0caee533")
+	for _, release := range []string{"0caee533", "14088875"} {
+		t.Run(release, func(t *testing.T) { checkKeyFile(t, release) })
+	}
+}
+
+func checkKeyFile(t *testing.T, release string) {
+	enterArchives(t, release)
 	noted := store.KeyFileArchives(read(t, "archive-key.txt"))
 	if len(noted) != 2 {
 		t.Fatalf("the key file names %+v", noted)
@@ -136,6 +149,20 @@ func TestReleasedKeyFile(t *testing.T) {
 	if err != nil || found.Location != indexed || found.Name != id.Name || found.Etcd != id.Etcd {
 		t.Errorf("it finds %s/%s in %s: %v", found.Name, found.Etcd, found.Location, err)
 	}
+}
+
+func TestReleasedEncryptedSnapshot(t *testing.T) {
+	enterArchives(t, "14088875")
+	if uid := backup.ClusterOfAgeFile(bytes.NewReader(read(t, "snapshot.db.age"))); uid != "00000000-0000-4000-8000-000000000001" {
+		t.Errorf("the header names the cluster %q", uid)
+	}
+	run(t, "restore snapshot.db.age --identity archive-key.txt --out-dir restored")
+	databases, err := filepath.Glob("restored/*/member/snap/db")
+	if err != nil || len(databases) != 1 {
+		t.Fatalf("the databases are %v: %v", databases, err)
+	}
+	states := decode[state](t, read(t, "states.jsonl"))
+	checkDatabase(t, databases[0], states[len(states)-1])
 }
 
 func agentKeys(t *testing.T) store.Keys {

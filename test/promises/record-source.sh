@@ -1,6 +1,7 @@
 #!/bin/bash
-# record-source.sh SOURCE PACKAGE FOLDER adds a test from testdata/recorders to a package of a release, and lets it write
-# into a folder. SOURCE has the release's code and its name. It needs go, ip, and Linux' namespaces.
+# record-source.sh SOURCE PACKAGE FOLDER [RELEASE] adds a test from testdata/recorders to a package of a release, and lets it
+# write into a folder. SOURCE has the release's code and its name. With RELEASE, the test is that of an earlier release. It
+# needs go, ip, and Linux' namespaces.
 set -euo pipefail
 source=$(realpath "${1:?name the source of the release}")
 package=${2:?name a package, such as pkg/recover}
@@ -8,7 +9,7 @@ mkdir -p "${3:?name a folder}"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-recorder=$(realpath -e "$(dirname "$0")/testdata/recorders/$(basename "$source")/$(basename "$package").go.txt")
+recorder=$(realpath -e "$(dirname "$0")/testdata/recorders/${4:-$(basename "$source")}/$(basename "$package").go.txt")
 echo "{\"Replace\": {\"$source/$package/recorder_test.go\": \"$recorder\"}}" >"$work/overlay.json"
 go -C "$source" test -c -vet=off -overlay "$work/overlay.json" -o "$work/record" "./$package"
 cd "$3"

@@ -51,7 +51,13 @@ func TestReleasedNotes(t *testing.T) {
 
 func TestReleasedNumberedNotes(t *testing.T) {
 	t.Parallel()
-	bucket, err := store.OpenBucket(t.Context(), "../../../test/promises/testdata/0caee533/archives/indexed", false)
+	for _, release := range []string{"0caee533", "14088875"} {
+		t.Run(release, func(t *testing.T) { checkNumberedNotes(t, release) })
+	}
+}
+
+func checkNumberedNotes(t *testing.T, release string) {
+	bucket, err := store.OpenBucket(t.Context(), filepath.Join("../../../test/promises/testdata", release, "archives/indexed"), false)
 	must(t, err)
 	t.Cleanup(func() { _ = bucket.Close() })
 	archive, err := store.NewArchive(bucket, store.ArchiveID{Name: "test", Etcd: "main"}, store.Keys{})

@@ -12,7 +12,12 @@ import (
 // A rebuild that a release began can start over or be finished only if nothing of its record is lost.
 func TestReleasedRecord(t *testing.T) {
 	t.Parallel()
-	const released = "../../../test/promises/testdata/0caee533/rebuilds"
+	for _, release := range []string{"0caee533", "14088875"} {
+		t.Run(release, func(t *testing.T) { checkReleasedRecord(t, "../../../test/promises/testdata/"+release+"/rebuilds") })
+	}
+}
+
+func checkReleasedRecord(t *testing.T, released string) {
 	s := newSite(t)
 	s.must(os.CopyFS(s.root, os.DirFS(released+"/prepared")))
 	st, err := s.state()
