@@ -118,6 +118,7 @@ linters:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/node$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/node/files$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/parallel$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/registry$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/relay$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/store$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel$
