@@ -1,6 +1,7 @@
 package undelete
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 )
 
 // This part of the package reads the names of the objects in whatever "kubectl delete -f" reads: files, folders, patterns, URLs and
-// the standard input. Unlike kubectl's own reader, it needs no API server, and its memory is bounded.
+// the standard input. It opens them itself, because kubectl's reader in cli-runtime, which parses them, has no limits.
 
 const (
 	// maxFile is several times the size of the largest operators' manifests.
@@ -175,5 +176,5 @@ func (r *ManifestReader) readAll(in io.Reader) error {
 	if len(content) > maxFile {
 		return fmt.Errorf("it %w: it is larger than %d MiB", errLimit, maxFile>>20)
 	}
-	return r.parse(input.Text(content))
+	return r.parse(bytes.ToValidUTF8(input.Text(content), []byte("\ufffd"))) // as in kubectl, a comment may have any encoding
 }

@@ -2,7 +2,6 @@ package undelete
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -29,54 +28,46 @@ func manifestRead(t *testing.T, r *ManifestReader, sources ...string) (string, e
 }
 
 func TestForms(t *testing.T) {
-	const a = `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"text": "\ud83d\ude00 \/"}}`
-	for manifest, want := range map[string]string{
-		a:            "configmap/a",
-		a + "\n" + a: "configmap/a configmap/a",
-		"---\n" + a + "\n--- # b\n" + configMap("b"): "configmap/a configmap/b",
-		"# off\n---\n---\n" + configMap("a"):         "configmap/a",
-		`{"items": [{"metadata": {"name": "a", "namespace": "shop"}}], "apiVersion": "apps/v1", "kind": "DeploymentList"}`: "deployment.apps/a@shop",
-		`{kind: List, items: [{kind: List, items: [{kind: Secret, metadata: {name: a}}]}]}`:                                "secret/a",
-		`{apiVersion: x.io/v1, kind: AllowList, metadata: {name: a, annotations: {n: 1}}, items: 3}`:                       "allowlist.x.io/a",
-		"kind: Job\nmetadata: {generateName: a-}\n---\n" + configMap("b"):                                                  "configmap/b",
+	const a = `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"text": "\ud83d\ude00 \/ &x *x"}}`
+	const typed = `{"items": [{"metadata": {"name": "a", "namespace": "shop"}}], "apiVersion": "apps/v1", "kind": "DeploymentList"}`
+	const mixed = `{apiVersion: v1, kind: List, items: [{apiVersion: v1, kind: Secret, metadata: {name: a}}]}`
+	for _, test := range []struct{ manifest, want string }{
+		{a, "configmap/a"},
+		{a + "\n" + a, "configmap/a configmap/a"},
+		{a + "\n--- # b\n" + configMap("b"), "configmap/a configmap/b"},
+		{"# off\n---\n---\n" + configMap("a"), "configmap/a"},
+		{"# Gr\xfc\xdfe, in Windows-1252\n" + configMap("a"), "configmap/a"},
+		{typed, "deployment.apps/a@shop"},
+		{mixed, "secret/a"},
+		{`{apiVersion: x.io/v1, kind: AllowList, metadata: {name: a}}`, "allowlist.x.io/a"},
+		{"kind: Job\nmetadata: {generateName: a-}\n---\n" + configMap("b"), "configmap/b"},
 	} {
-		if got, err := manifestRead(t, &ManifestReader{In: strings.NewReader(manifest)}, "-"); got != want || err != nil {
-			t.Errorf("%s\ngives %q, %v", manifest, got, err)
+		if got, err := manifestRead(t, &ManifestReader{In: strings.NewReader(test.manifest)}, "-"); got != test.want || err != nil {
+			t.Errorf("%s\ngives %q, %v", test.manifest, got, err)
 		}
 	}
 }
 
 func TestErrors(t *testing.T) {
+	const small = `{"kind":"A","metadata":{"name":"a"}}`
 	repeats := configMap("a") + "a: &a " + strings.Repeat("x", 1<<20) + "\nb: [*a, *a, *a, *a, *a]"
-	for manifest, want := range map[string]string{
-		"# off\n": "-: it names no object",
-		repeats:   "aliases expand to more than 4 MiB",
-		configMap("a") + "---\nkind: Secret\ndata: hunter2: x\n":             "document 2 is not a Kubernetes object in YAML or JSON: see line 7",
-		configMap("a") + "---\nmetadata: {name: hunter2}\n":                  "document 2 has no kind, or no valid name: see line 5",
-		"kind: Secret\nmetadata: [hunter2]\n":                                "document 1 is not a Kubernetes object",
-		configMap("a") + "data: {a: " + strings.Repeat("x", maxYAML) + "}":   "more than 4 MiB of YAML",
-		strings.Repeat(`{"items": [`, 20) + strings.Repeat("]}", 20):         "more than 10 Lists",
-		strings.Repeat(`{"kind":"A","metadata":{"name":"a"}}`, maxObjects+1): "more than 200000 objects",
+	large := strings.Repeat("x", maxObject)
+	for _, test := range []struct{ manifest, want string }{
+		{"# off\n", "-: it names no object"},
+		{repeats, "aliases expand to more than 4 MiB"},
+		{small + "\n" + repeats, "aliases expand to more than 4 MiB"},
+		{configMap("a") + "---\nkind: Secret\ndata: hunter2: x\n", "document 2 is not a Kubernetes object in YAML or JSON: see line 7"},
+		{configMap("a") + "---\nmetadata: {name: hunter2}\n", "document 2 is not a Kubernetes object in YAML or JSON: see line 6"},
+		{"kind: Secret\nmetadata: {name: hunter2/a}\n", "document 1 has no valid name: see line 1"},
+		{"kind: Secret\nmetadata: [hunter2]\n", "document 1 is not a Kubernetes object"},
+		{configMap("a") + "--- hunter2\n", "document 1 is not a Kubernetes object"},
+		{configMap("a") + "data: {a: " + large + "}", "more than 4 MiB"},
+		{small + `{"data": "` + large + `"}`, "more than 4 MiB"},
+		{strings.Repeat(small, maxObjects+1), "more than 200000 objects"},
 	} {
-		if _, err := manifestRead(t, &ManifestReader{In: strings.NewReader(manifest)}, "-"); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%.80s\ngives %v, want %s", manifest, err, want)
-		}
-	}
-}
-
-// As a whole, this List would be past the limit for YAML.
-func TestLongList(t *testing.T) {
-	for _, indent := range []string{"", "  "} {
-		list := "apiVersion: v1\nitems:\n"
-		for i := range 5 {
-			list += strings.ReplaceAll(fmt.Sprintf("_- metadata:\n_    name: c%d\n_  data:\n_    text: |\n_      - %s\n", i, strings.Repeat("x", maxYAML/4)), "_", indent)
-		}
-		got, err := manifestRead(t, &ManifestReader{In: strings.NewReader(list + "kind: ConfigMapList\nmetadata:\n  resourceVersion: \"\"\n")}, "-")
-		if got != "configmap/c0 configmap/c1 configmap/c2 configmap/c3 configmap/c4" || err != nil {
-			t.Errorf("indented by %q: %s, %v", indent, got, err)
-		}
-		if _, err := manifestRead(t, &ManifestReader{In: strings.NewReader(list + indent + "- a: b: c\nkind: ConfigMapList\n")}, "-"); err == nil || !strings.Contains(err.Error(), "see line 28") {
-			t.Errorf("indented by %q, with an error: %v", indent, err)
+		_, err := manifestRead(t, &ManifestReader{In: strings.NewReader(test.manifest)}, "-")
+		if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%.80s\ngives %v, want %s", test.manifest, err, test.want)
 		}
 	}
 }

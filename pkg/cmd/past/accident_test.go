@@ -392,7 +392,7 @@ func TestManifest(t *testing.T) {
 	s.says(cli.ExitUsage, "undelete --manifest "+filepath.Dir(dir), " subfolders, such as ", "--recursive", "it names no object")
 	s.says(0, "undelete --dry-run -R --manifest "+filepath.Dir(dir), "configmap default/never")
 	for text, want := range map[string]string{
-		"": "it names no object", "kind: Secret\ndata: hunter2: x": "document 1 is not a Kubernetes object", "metadata: {name: a}": "document 1 has no kind",
+		"": "it names no object", "kind: Secret\ndata: hunter2: x": "document 1 is not a Kubernetes object", "kind: Secret": "document 1 has no valid name",
 	} {
 		s.input = text
 		if all := s.says(cli.ExitUsage, "undelete --manifest -", want); strings.Contains(all, "hunter2") {
