@@ -5,17 +5,20 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // server is an API server for a stage, with namespace kube-system and the ConfigMaps of namespace default.
@@ -29,41 +32,21 @@ type server struct {
 
 // serve makes it the API server of the next commands.
 func (s *stage) serve(api server) {
-	mux := http.NewServeMux()
-	handle := func(pattern string, answer func(*http.Request) string) {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			text := answer(r)
-			if code := api.faults[r.URL.Path]; code != 0 {
-				w.WriteHeader(code)
-				text = `{"apiVersion": "v1", "kind": "List"}`
-			}
-			if text == invalid {
-				w.WriteHeader(http.StatusUnprocessableEntity)
-			}
-			_, _ = io.WriteString(w, text)
-		})
-	}
-	for path, text := range map[string]string{
-		"/api": `{"versions": ["v1"]}`, "/apis": "{}",
-		"/api/v1":                        `{"groupVersion": "v1", "resources": [{"name": "configmaps", "kind": "Configmap", "namespaced": true}]}`,
-		"/api/v1/namespaces/kube-system": fmt.Sprintf(`{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "kube-system", "uid": %q}}`, api.uid),
-	} {
-		handle(path, func(*http.Request) string { return text })
-	}
-	handle("/api/v1/namespaces", func(r *http.Request) string {
-		_, head, _ := s.live.Bounds(r.Context())
-		return fmt.Sprintf(`{"apiVersion": "v1", "kind": "NamespaceList", "metadata": {"resourceVersion": "%d"}}`, head+api.ahead)
+	served := apiserver.New(apiserver.Encode(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system", UID: types.UID(api.uid)}}))
+	served.Types = []apiserver.Type{apiserver.Namespaces, stagedType("Configmap")}
+	served.Answer("/api/v1/namespaces", func(r *http.Request) (string, error) {
+		_, head, err := s.live.Bounds(r.Context())
+		return apiserver.Namespaces.List(head + api.ahead), err
 	})
-	handle("/api/v1/namespaces/default/configmaps/{name}", func(r *http.Request) string {
+	served.Answer("/api/v1/namespaces/default/configmaps/{name}", func(r *http.Request) (string, error) {
 		key := "/registry/configmaps/default/" + r.PathValue("name")
 		if body, _ := io.ReadAll(r.Body); r.Method == http.MethodPut {
 			value := string(body)
 			if !strings.Contains(value, api.fixed) {
-				return invalid
+				return "", apiserver.Error(http.StatusUnprocessableEntity, "field is immutable")
 			}
 			if r.URL.Query().Has("dryRun") {
-				return value
+				return value, nil
 			}
 			if api.mutate != nil {
 				value = api.mutate(value)
@@ -72,19 +55,34 @@ func (s *stage) serve(api server) {
 		}
 		stored, err := s.raw.Get(r.Context(), key)
 		if err != nil || len(stored.Kvs) == 0 {
-			return ""
+			return "", err
 		}
-		return string(stored.Kvs[0].Value)
+		return string(stored.Kvs[0].Value), nil
 	})
-	started := httptest.NewServer(mux)
-	s.t.Cleanup(started.Close)
-	s.reach = append(s.reach[:4:4], "--server", started.URL, "--cache-dir", s.t.TempDir())
+	for path, code := range api.faults {
+		served.Answer("GET "+path, func(*http.Request) (string, error) { return `{"apiVersion": "v1", "kind": "List"}`, refusal(code) })
+	}
+	s.use(served)
 }
 
-const (
-	ownUID  = "namespaces/kube-system"
-	invalid = `{"apiVersion": "v1", "kind": "Status", "status": "Failure", "reason": "Invalid", "code": 422, "message": "field is immutable"}`
-)
+func (s *stage) use(api *apiserver.Server) {
+	s.reach = append(s.reach[:4:4], "--server", api.Start(s.t), "--cache-dir", s.t.TempDir())
+}
+
+// stagedType returns a namespaced type, whose kind is spelled as the stage does.
+func stagedType(kind string) apiserver.Type {
+	return apiserver.Type{APIVersion: "v1", Kind: kind, Namespaced: true}
+}
+
+// refusal returns the error for an HTTP status, or nil if that is none.
+func refusal(code int) error {
+	if code < http.StatusBadRequest {
+		return nil
+	}
+	return apiserver.Error(code, http.StatusText(code))
+}
+
+const ownUID = "namespaces/kube-system"
 
 func TestEtcdOfAnotherCluster(t *testing.T) {
 	s := newStage(t)

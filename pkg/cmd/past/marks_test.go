@@ -16,21 +16,20 @@ import (
 )
 
 // listSecrets is the API server's answer to a list.
-func (s *stage) listSecrets(ctx context.Context, keys registry.Keys, path string) (code int, text string) {
+func (s *stage) listSecrets(ctx context.Context, keys registry.Keys, path string) (string, error) {
 	stored, err := s.raw.Get(ctx, "/registry/"+path+"/", clientv3.WithPrefix())
 	if err != nil {
-		return http.StatusInternalServerError, ""
+		return "", err
 	}
 	var items []string
 	for _, kv := range stored.Kvs {
 		value, ok := keys.Decrypt(string(kv.Key), kv.Value)
 		if !ok {
-			return http.StatusInternalServerError, ""
+			return "", refusal(http.StatusInternalServerError)
 		}
 		items = append(items, strings.Replace(string(value), `"metadata": {`, fmt.Sprintf(`"metadata": {"resourceVersion": "%d", `, kv.ModRevision), 1))
 	}
-	const list = `{"apiVersion": "v1", "kind": "SecretList", "metadata": {"resourceVersion": "%d"}, "items": [%s]}`
-	return http.StatusOK, fmt.Sprintf(list, stored.Header.Revision, strings.Join(items, ","))
+	return stagedType("Secret").List(stored.Header.Revision, items...), nil
 }
 
 const (

@@ -1,12 +1,9 @@
 package past
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -25,6 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // The check after the write ends with a result for each answer of the API server.
@@ -42,25 +40,13 @@ func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 		{http.StatusOK, fmt.Sprintf(list, ""), "error: 1 object deleted again: namespaces shop\nhint: unless they were deleted on purpose"},
 		{http.StatusForbidden, "{}", "the check looks into etcd, because the API server can't show the objects: list namespaces"},
 	} {
-		answers := map[string]string{
-			"/api": `{"versions":["v1"]}`, "/apis": "{}", "/api/v1/namespaces": test.answer,
-			"/api/v1": `{"groupVersion":"v1","resources":[{"name":"namespaces","kind":"Namespace"}]}`,
-		}
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			if r.URL.Path == "/api/v1/namespaces" {
-				w.WriteHeader(test.status)
-			}
-			_, _ = fmt.Fprint(w, answers[r.URL.Path])
-		}))
-		defer server.Close()
-		kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
-		_, err := live.Raw().Delete(t.Context(), target.Key())
-		if err = errors.Join(err, os.WriteFile(kubeconfig, nil, 0o600)); err != nil {
+		api := apiserver.New()
+		api.Answer("/api/v1/namespaces", func(*http.Request) (string, error) { return test.answer, refusal(test.status) })
+		if _, err := live.Raw().Delete(t.Context(), target.Key()); err != nil {
 			t.Fatal(err)
 		}
 		s, out, errOut := clitest.NewSession(nil)
-		s.Kube.KubeConfig, s.Kube.APIServer, s.Kube.CacheDir = &kubeconfig, &server.URL, new(t.TempDir())
+		s.Kube.KubeConfig, s.Kube.APIServer, s.Kube.CacheDir = new(os.DevNull), new(api.Start(t)), new(t.TempDir())
 		client := fake.NewClientset() // its garbage collector deletes at once
 		client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) { return true, &corev1.ConfigMap{}, nil })
 		u := &undeleter{

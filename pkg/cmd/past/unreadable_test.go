@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
+	"path"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -18,6 +18,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // newConfig has another key than [registrytest.EncryptionConfig], under the same name.
@@ -48,75 +49,59 @@ func (s *stage) serveStored(fault func(*http.Request) int) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	answer := func(r *http.Request) (int, string) {
-		if code := fault(r); code != 0 {
-			return code, ""
-		}
-		switch r.URL.Path {
-		case "/api":
-			return http.StatusOK, `{"versions": ["v1"]}`
-		case "/apis":
-			return http.StatusOK, "{}"
-		case "/api/v1":
-			var types []string
-			for name := range strings.FieldsSeq("Secret Configmap Persistentvolumeclaim Persistentvolume Namespace") {
-				namespaced := name != "Persistentvolume" && name != "Namespace"
-				types = append(types, fmt.Sprintf(`{"name": "%ss", "kind": %q, "namespaced": %t}`, strings.ToLower(name), name, namespaced))
-			}
-			return http.StatusOK, `{"groupVersion": "v1", "resources": [` + strings.Join(types, ",") + `]}`
-		}
-		parts := strings.Split(strings.TrimPrefix(r.URL.Path, "/api/v1/"), "/")
-		if len(parts) > 2 {
-			parts = append([]string{parts[2], parts[1]}, parts[3:]...)
-		}
-		path := strings.Join(parts, "/")
-		if r.Method == http.MethodPost {
-			body, _ := io.ReadAll(r.Body)
-			if object, err := registry.Metadata(body); err == nil && parts[0] == "secrets" {
-				_, _ = s.raw.Put(r.Context(), "/registry/"+path+"/"+object.Name, s.withNewKey(path+"/"+object.Name, string(body)))
-				return http.StatusOK, string(body)
-			}
-			return http.StatusForbidden, ""
-		}
-		if len(parts) == 2 && parts[0] == "secrets" && r.URL.Query().Has("limit") {
-			return s.listSecrets(r.Context(), keys, path)
-		}
-		name, lists := strings.CutPrefix(r.URL.Query().Get("fieldSelector"), "metadata.name=")
-		revision, _ := strconv.ParseInt(r.URL.Query().Get("resourceVersion"), 10, 64)
-		key := strings.TrimSuffix("/registry/"+path+"/"+name, "/")
-		stored, err := s.raw.Get(r.Context(), key, clientv3.WithRev(revision))
-		if err != nil {
-			return http.StatusGone, ""
-		}
-		var value []byte
-		for _, kv := range stored.Kvs {
-			value = kv.Value
-			if registry.EncryptionKey(value) != "" {
-				value, _ = keys.Decrypt(key, value)
-			}
-			if value == nil || strings.Contains(string(value), "garbled") {
-				return http.StatusInternalServerError, ""
-			}
-		}
-		switch {
-		case lists:
-			const list = `{"apiVersion": "v1", "kind": "List", "metadata": {"resourceVersion": "%d"}, "items": [%s]}`
-			return http.StatusOK, fmt.Sprintf(list, stored.Header.Revision, value)
-		case r.URL.Query().Has("limit"): // the check then looks into etcd
-			return http.StatusForbidden, ""
-		case value == nil:
-			return http.StatusNotFound, ""
-		}
-		return http.StatusOK, string(value)
+	api := apiserver.New()
+	api.Types = []apiserver.Type{
+		stagedType("Secret"), stagedType("Configmap"), stagedType("Persistentvolumeclaim"), {APIVersion: "v1", Kind: "Persistentvolume"}, apiserver.Namespaces,
 	}
-	started := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		code, text := answer(r)
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(code)
-		_, _ = io.WriteString(w, text)
-	}))
-	s.t.Cleanup(started.Close)
-	s.reach = append(s.reach[:4:4], "--server", started.URL, "--cache-dir", s.t.TempDir())
+	api.Refuse = func(r *http.Request) error { return refusal(fault(r)) }
+	for _, pattern := range apiserver.ObjectPaths() {
+		api.Answer(pattern, func(r *http.Request) (string, error) { return s.answerStored(r, keys) })
+	}
+	s.use(api)
+}
+
+func (s *stage) answerStored(r *http.Request, keys registry.Keys) (string, error) {
+	q := apiserver.QueryOf(r)
+	place := path.Join(q.Resource, q.Namespace, q.Name)
+	if r.Method == http.MethodPost {
+		body, _ := io.ReadAll(r.Body)
+		if object, err := registry.Metadata(body); err == nil && q.Resource == "secrets" {
+			_, err := s.raw.Put(r.Context(), "/registry/"+place+"/"+object.Name, s.withNewKey(place+"/"+object.Name, string(body)))
+			return string(body), err
+		}
+		return "", refusal(http.StatusForbidden)
+	}
+	listsSecrets := q.Resource == "secrets" && q.Namespace != "" && q.Name == ""
+	if listsSecrets && r.URL.Query().Has("limit") {
+		return s.listSecrets(r.Context(), keys, place)
+	}
+	name, lists := strings.CutPrefix(r.URL.Query().Get("fieldSelector"), "metadata.name=")
+	revision, _ := strconv.ParseInt(r.URL.Query().Get("resourceVersion"), 10, 64)
+	key := path.Join("/registry", place, name)
+	stored, err := s.raw.Get(r.Context(), key, clientv3.WithRev(revision))
+	if err != nil {
+		return "", refusal(http.StatusGone)
+	}
+	var value []byte
+	for _, kv := range stored.Kvs {
+		value = kv.Value
+		if registry.EncryptionKey(value) != "" {
+			value, _ = keys.Decrypt(key, value)
+		}
+		if value == nil || strings.Contains(string(value), "garbled") {
+			return "", refusal(http.StatusInternalServerError)
+		}
+	}
+	switch {
+	case lists:
+		const list = `{"apiVersion": "v1", "kind": "List", "metadata": {"resourceVersion": "%d"}, "items": [%s]}`
+		return fmt.Sprintf(list, stored.Header.Revision, value), nil
+	case r.URL.Query().Has("limit"): // the check then looks into etcd
+		return "", refusal(http.StatusForbidden)
+	case value == nil:
+		return "", refusal(http.StatusNotFound)
+	}
+	return string(value), nil
 }
 
 func noFault(*http.Request) int { return 0 }
