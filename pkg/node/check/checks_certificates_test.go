@@ -2,10 +2,7 @@ package check
 
 import (
 	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/x509"
-	"encoding/pem"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -25,16 +22,10 @@ func pairFor(t *testing.T, usages ...x509.ExtKeyUsage) string {
 
 func pairNamed(t *testing.T, name string, usages ...x509.ExtKeyUsage) string {
 	t.Helper()
-	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	template := &x509.Certificate{ExtKeyUsage: usages}
 	template.Subject.CommonName = name
-	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	private, failed := x509.MarshalPKCS8PrivateKey(key)
-	if err := errors.Join(err, failed); err != nil {
-		t.Fatal(err)
-	}
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})) +
-		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}))
+	pair := certs.SelfSign(template, ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
+	return string(pair.CertPEM) + string(pair.KeyPEM)
 }
 
 // With a certificate for the wrong side, a recovery would wait until it gives up.

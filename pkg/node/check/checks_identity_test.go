@@ -2,12 +2,10 @@ package check
 
 import (
 	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/base64"
-	"encoding/pem"
 	"path/filepath"
 	"testing"
 	"time"
@@ -15,6 +13,7 @@ import (
 	"k8s.io/client-go/util/keyutil"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 func TestOtherCA(t *testing.T) {
@@ -26,11 +25,7 @@ func TestOtherCA(t *testing.T) {
 		}
 		own, key := of(name)
 		parent, signer := of(issuer)
-		der, err := x509.CreateCertificate(rand.Reader, own, parent, key.Public(), signer)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+		return string(certs.Pair{Cert: parent, Key: signer}.Sign(own, key).CertPEM)
 	}
 	a, b, root := certificate("a", "a"), certificate("b", "b"), certificate("root", "root")
 	for name, c := range map[string]struct {
