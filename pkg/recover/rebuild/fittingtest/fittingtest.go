@@ -2,11 +2,7 @@
 package fittingtest
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,9 +12,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/util/keyutil"
 
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // SecretKey is the key of the cluster's encrypted Secret.
@@ -74,18 +72,10 @@ func Manifest(part, tag string, flags ...string) string {
 // CA returns a new certificate and its key, as PEM.
 func CA(t testing.TB, notAfter time.Time) (cert, key string) {
 	t.Helper()
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	pair := certs.SelfSign(&x509.Certificate{NotAfter: notAfter, IsCA: true, BasicConstraintsValid: true}, certs.NewKey())
+	keyPEM, err := keyutil.MarshalPrivateKeyToPEM(pair.Key) // as kubeadm writes it
 	if err != nil {
 		t.Fatal(err)
 	}
-	template := &x509.Certificate{NotAfter: notAfter, IsCA: true, BasicConstraintsValid: true}
-	certDER, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	keyDER, err := x509.MarshalECPrivateKey(private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certDER})), string(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: keyDER}))
+	return string(pair.CertPEM), string(keyPEM)
 }
