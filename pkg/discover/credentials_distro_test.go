@@ -12,9 +12,9 @@ import (
 // Credentials prefers the Secret that the distribution is known to have over those that its pods mount. The
 // CA comes from where that distribution has it.
 func TestCredentialsOfDistributions(t *testing.T) {
-	both := string(newCertificate(t, x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth))
-	client := string(newCertificate(t, x509.ExtKeyUsageClientAuth))
-	server := string(newCertificate(t, x509.ExtKeyUsageServerAuth))
+	both := newCertificate(x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth)
+	client := newCertificate(x509.ExtKeyUsageClientAuth)
+	server := newCertificate(x509.ExtKeyUsageServerAuth)
 	const shoot = "shoot--garden--prod"
 	shootCA := newSecret(shoot, "ca-etcd-bundle-2f8c1d3a", "bundle.crt", "CA")
 	for _, test := range []struct {
@@ -91,7 +91,7 @@ func TestCredentialsOfDistributions(t *testing.T) {
 
 // If the user may not read ConfigMaps, the flags of etcd-druid's sidecar show the paths.
 func TestDruidCredentialsWithoutConfigMaps(t *testing.T) {
-	cert := string(newCertificate(t, x509.ExtKeyUsageClientAuth))
+	cert := newCertificate(x509.ExtKeyUsageClientAuth)
 	objects := append(readFixture(t, "druid/cluster.yaml"),
 		newSecret("shoot--garden--prod", "ca-etcd-bundle-2f8c1d3a", "bundle.crt", "CA"),
 		newSecret("shoot--garden--prod", "etcd-client-9d2ab4f0", "tls.crt", cert, "tls.key", "K"))

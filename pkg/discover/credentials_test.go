@@ -2,16 +2,11 @@ package discover
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/big"
 	"strings"
 	"testing"
 
@@ -20,21 +15,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // newCertificate returns a self-signed certificate for usages, as PEM.
-func newCertificate(t *testing.T, usages ...x509.ExtKeyUsage) []byte {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), ExtKeyUsage: usages}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+func newCertificate(usages ...x509.ExtKeyUsage) string {
+	return string(certs.SelfSign(&x509.Certificate{ExtKeyUsage: usages}, certs.NewKey()).CertPEM)
 }
 
 // newSecret returns a Secret with the given pairs of key, value, key, value, …
@@ -51,9 +38,9 @@ func newConfigMap(namespace, name, key, value string) *corev1.ConfigMap {
 }
 
 func TestCredentials(t *testing.T) {
-	server := string(newCertificate(t, x509.ExtKeyUsageServerAuth))
-	both := string(newCertificate(t, x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth))
-	client := string(newCertificate(t, x509.ExtKeyUsageClientAuth))
+	server := newCertificate(x509.ExtKeyUsageServerAuth)
+	both := newCertificate(x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth)
+	client := newCertificate(x509.ExtKeyUsageClientAuth)
 	shopCA := newConfigMap("shop", "shop-etcd-ca", "bundle.pem", "CA")
 	for _, test := range []struct {
 		name      string
@@ -107,7 +94,7 @@ func TestCredentials(t *testing.T) {
 }
 
 func TestNoCredentials(t *testing.T) {
-	server := string(newCertificate(t, x509.ExtKeyUsageServerAuth))
+	server := newCertificate(x509.ExtKeyUsageServerAuth)
 	for _, test := range []struct {
 		name      string
 		fixture   string
