@@ -104,8 +104,8 @@ var sentinels = map[string]error{
 	"rollout.ErrSingle":     rollout.ErrSingle, "rollout.ErrNoSpare": rollout.ErrNoSpare, "rollout.ErrUnhealthy": rollout.ErrUnhealthy, "rollout.ErrValue": rollout.ErrValue,
 	"rollout.ErrNoWrite": rollout.ErrNoWrite, "rollout.ErrNodes": rollout.ErrNodes, "rollout.ErrManifest": rollout.ErrManifest, "rollout.ErrRolledBack": rollout.ErrRolledBack, "rollout.ErrUnreached": rollout.ErrUnreached,
 	"lock.ErrHeld": lock.ErrHeld, "lock.ErrLost": lock.ErrLost, "input.ErrAliases": input.ErrAliases,
-	"top.ErrSlow":     top.ErrSlow,
-	"past.ErrSilent":  past.ErrSilent,
+	"top.ErrSlow":    top.ErrSlow,
+	"etcd.ErrSilent": etcd.ErrSilent, "etcd.ErrLargeAnswer": etcd.ErrLargeAnswer,
 	"tune.ErrNoStart": tune.ErrNoStart, "hashes.ErrUnconfirmed": hashes.ErrUnconfirmed,
 	"tunnel.ErrForbidden": tunnel.ErrForbidden, "tunnel.ErrKubelet": tunnel.ErrKubelet, "tunnel.ErrRefused": tunnel.ErrRefused,
 	"health.ErrNotRecording": health.ErrNotRecording, "health.ErrDamagedRecording": health.ErrDamagedRecording,
@@ -128,6 +128,7 @@ var within = map[string]bool{
 	"relay.ErrLate":             true, // the reason in an ErrNotStarted
 	"snapshot.ErrOutside":       true, // looked for elsewhere
 	"etcd.ErrTooLarge":          true, // a smaller transaction
+	"etcd.ErrLargeAnswer":       true, // a smaller page
 	"segment.ErrTimeBack":       true, // another segment is begun
 	"undelete.ErrCollector":     true, // a note
 	"recover.ErrEncryptedNodes": true, // a warning

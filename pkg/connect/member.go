@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/url"
 	"slices"
@@ -22,7 +21,7 @@ import (
 type Member struct {
 	etcd.Source // if Err is nil, Reader is set; so is Client, unless the transport is Exec
 	// Etcdctl runs the etcdctl in the member's pod. It is nil unless the transport is Exec.
-	Etcdctl func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error
+	Etcdctl etcd.Etcdctl
 	Pod     *discover.Pod // nil if it is not known
 	// MetricsPage reads a page from the member's metrics URL, which needs no certificate. It is nil if
 	// the URL can't be reached.
@@ -30,6 +29,17 @@ type Member struct {
 	// Connects opens count TCP connections from the member's node to a peer, and
 	// returns how long each took. It is nil if we have no process on that node.
 	Connects func(ctx context.Context, peer string, count int) ([]time.Duration, error)
+}
+
+// Keys returns the way to the member's keys, or nil if there is none.
+func (m *Member) Keys() etcd.Keys {
+	switch {
+	case m.Client != nil:
+		return m.Client
+	case m.Etcdctl != nil:
+		return m.Etcdctl
+	}
+	return nil
 }
 
 // newMember returns the member that runs in pod, without connecting to it.

@@ -8,7 +8,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // This part of the package sends the requests of maintenance to one member: over gRPC if there is a client certificate, and
@@ -22,7 +21,7 @@ type Control interface {
 	Defragment(ctx context.Context) error
 	MoveLeader(ctx context.Context, to ID) error
 	Compact(ctx context.Context, revision int64, physical bool) error
-	ValueAt(ctx context.Context, key string, revision int64) (value []byte, written int64, err error)
+	Get(ctx context.Context, r Range) (Batch, error)
 	AddMember(ctx context.Context, peerURLs []string, learner bool) (ID, error)
 	PromoteMember(ctx context.Context, id ID) error
 	RemoveMember(ctx context.Context, id ID) error
@@ -35,12 +34,7 @@ type Control interface {
 	NewLease(ctx context.Context, ttl time.Duration) (int64, error)
 	// Lease returns the state of a lease.
 	Lease(ctx context.Context, id int64) (ControlLease, error)
-	// LeasesBelow returns the leases of the first keys with a prefix. The read is serializable.
-	LeasesBelow(ctx context.Context, prefix string) ([]int64, error)
 }
-
-// mostLeases limits the answer of LeasesBelow.
-const mostLeases = 16
 
 // ControlLease is what etcd says about a lease. Times are in seconds.
 type ControlLease struct {
@@ -102,14 +96,4 @@ func (g GRPCControl) Lease(ctx context.Context, id int64) (ControlLease, error) 
 		return ControlLease{}, err
 	}
 	return ControlLease{answer.TTL, answer.GrantedTTL, answer.GetHeader().GetRaftTerm()}, nil
-}
-
-// LeasesBelow implements [Control].
-func (g GRPCControl) LeasesBelow(ctx context.Context, prefix string) (leases []int64, err error) {
-	request := &pb.RangeRequest{Key: []byte(prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(prefix)), Limit: mostLeases, Serializable: true}
-	answer, err := pb.NewKVClient(g.Raw().ActiveConnection()).Range(ctx, request)
-	for _, kv := range answer.GetKvs() {
-		leases = append(leases, kv.Lease)
-	}
-	return leases, err
 }

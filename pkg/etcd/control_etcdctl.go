@@ -98,31 +98,11 @@ func (e EtcdctlControl) Attach(ctx context.Context, key string, lease int64) err
 
 func controlHex(lease int64) string { return strconv.FormatInt(lease, 16) }
 
-// keys is the output of get.
-type keys struct {
-	KVs []struct {
-		Value       []byte
-		ModRevision int64 `json:"mod_revision"`
-		Lease       int64
-	}
-}
-
-// LeasesBelow implements [Control].
-func (e EtcdctlControl) LeasesBelow(ctx context.Context, prefix string) (leases []int64, err error) {
-	answer, err := ask[keys](ctx, e, "get", prefix, "--prefix", "--consistency=s", "--limit="+strconv.Itoa(mostLeases))
-	for _, kv := range answer.KVs {
-		leases = append(leases, kv.Lease)
-	}
-	return leases, err
-}
-
-// ValueAt implements [Control].
-func (e EtcdctlControl) ValueAt(ctx context.Context, key string, revision int64) (value []byte, written int64, err error) {
-	answer, err := ask[keys](ctx, e, "get", key, "--consistency=s", "--rev="+strconv.FormatInt(revision, 10))
-	if err != nil || len(answer.KVs) == 0 {
-		return nil, 0, err
-	}
-	return answer.KVs[0].Value, answer.KVs[0].ModRevision, nil
+// Get implements [Control]. It is for a few short values, whose keys a command line can have.
+func (e EtcdctlControl) Get(ctx context.Context, r Range) (Batch, error) {
+	flags, keys := r.arguments()
+	answer, err := ask[rangeJSON](ctx, e, slices.Concat([]string{"get"}, keys, flags)...)
+	return answer.batch(), err
 }
 
 func (e EtcdctlControl) do(ctx context.Context, args ...string) error {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
@@ -57,36 +56,6 @@ func (c *Client) timeRead(ctx context.Context, limit time.Duration, serializable
 	began := time.Now()
 	_, err := pb.NewKVClient(c.raw.ActiveConnection()).Range(ctx, &pb.RangeRequest{Key: []byte("health"), CountOnly: true, Serializable: serializable})
 	return time.Since(began), err
-}
-
-// KeyValue is a key with its value.
-type KeyValue struct {
-	Key   string
-	Value []byte
-}
-
-// Scan calls the func each for every key that begins with prefix, until it returns false or limit
-// keys have been read. A limit of 0 means no limit. It uses serializable reads with page keys per
-// request.
-func (c *Client) Scan(ctx context.Context, prefix string, page, limit int64, each func(KeyValue) bool) error {
-	kv := pb.NewKVClient(c.raw.ActiveConnection())
-	key, seen, end := []byte(prefix), int64(0), []byte(clientv3.GetPrefixRangeEnd(prefix))
-	for {
-		r, err := kv.Range(ctx, &pb.RangeRequest{Key: key, RangeEnd: end, Limit: page, Serializable: true})
-		if err != nil {
-			return fmt.Errorf("read %s: %w", prefix, err)
-		}
-		for _, stored := range r.Kvs {
-			seen++
-			if !each(KeyValue{string(stored.Key), stored.Value}) || seen == limit {
-				return nil
-			}
-			key = append(stored.Key, 0)
-		}
-		if !r.More {
-			return nil
-		}
-	}
 }
 
 // PeekCertificate returns the certificate that a TLS server presents. It doesn't verify the

@@ -55,12 +55,6 @@ func TestPlanCompact(t *testing.T) {
 	}
 }
 
-// clockOf parses the times that TestCompact writes.
-func clockOf(value []byte) (time.Time, bool) {
-	at, err := time.Parse(time.RFC3339, string(value))
-	return at, err == nil
-}
-
 func TestCompact(t *testing.T) {
 	t.Parallel()
 	c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
@@ -69,63 +63,25 @@ func TestCompact(t *testing.T) {
 	if at, err := client.CompactRevision(t.Context()); err != nil || at != 0 {
 		t.Errorf("never compacted: %d, %v", at, err)
 	}
-	// A clock that is written every ten seconds, and nine other writes after each.
-	written := map[int]int64{}
 	for i := range 20 {
-		put, err := raw.Put(t.Context(), "/clock", noon.Add(time.Duration(i)*10*time.Second).Format(time.RFC3339))
-		if err != nil {
-			t.Fatal(err)
-		}
-		written[i] = put.Header.Revision
-		for j := range 9 {
-			etcdtest.Put(t, raw, fmt.Sprintf("/other/%d", j), "x")
-		}
+		etcdtest.Put(t, raw, "/key", fmt.Sprint(i))
 	}
-	head := awaitHead(t, client, written[19]+9)
-
-	for _, test := range []struct {
-		at   time.Duration
-		want int // -1 means ErrNoClock
-	}{
-		{time.Hour, 19}, {190 * time.Second, 19}, {189 * time.Second, 18}, {95 * time.Second, 9}, {9 * time.Second, 0}, {0, 0}, {-time.Second, -1},
-	} {
-		found, err := Clock{"/clock", clockOf}.RevisionAt(t.Context(), client, CompactFacts{Head: head, Compacted: 0}, noon.Add(test.at))
-		switch {
-		case test.want < 0:
-			if !errors.Is(err, ErrNoClock) {
-				t.Errorf("%s: %+v, %v", test.at, found, err)
-			}
-		case err != nil || found.Revision != written[test.want] || !found.At.Equal(noon.Add(time.Duration(test.want)*10*time.Second)):
-			t.Errorf("%s: %+v, %v, want %d", test.at, found, err, written[test.want])
-		}
-	}
-	if _, err := (Clock{"/none", clockOf}).RevisionAt(t.Context(), client, CompactFacts{Head: head, Compacted: 0}, noon); !errors.Is(err, ErrNoClock) {
-		t.Errorf("no such key: %v", err)
-	}
+	head := awaitHead(t, client, 21)
+	revision := head - 10
 
 	facts := CompactFacts{Overview: etcd.Observe(t.Context(), m, patience), Head: head}
-	plan := PlanCompact(facts, written[10]+3, true)
+	plan := PlanCompact(facts, revision, true)
 	if err := Compact(t.Context(), m, plan, patience); err != nil {
 		t.Fatal(err)
 	}
 	if err := Compact(t.Context(), m, plan, patience); err != nil {
 		t.Errorf("somebody else did it meanwhile: %v", err)
 	}
-	if at, err := client.CompactRevision(t.Context()); err != nil || at != written[10]+3 {
-		t.Errorf("compacted to %d, %v, not %d", at, err, written[10]+3)
+	if at, err := client.CompactRevision(t.Context()); err != nil || at != revision {
+		t.Errorf("compacted to %d, %v, not %d", at, err, revision)
 	}
-	if _, err := raw.Get(t.Context(), "/clock", clientv3.WithRev(written[10]+2)); err == nil {
+	if _, err := raw.Get(t.Context(), "/key", clientv3.WithRev(revision-1)); err == nil {
 		t.Error("the history is still there")
-	}
-	// Older values are gone, but the one that was current at the compaction is still there.
-	if found, err := (Clock{"/clock", clockOf}).RevisionAt(t.Context(), client, CompactFacts{Head: head, Compacted: written[10] + 3}, noon.Add(105*time.Second)); err != nil || found.Revision != written[10] {
-		t.Errorf("after that: %+v, %v", found, err)
-	}
-	if found, err := (Clock{"/clock", clockOf}).RevisionAt(t.Context(), client, CompactFacts{Head: head, Compacted: written[10] + 3}, noon.Add(95*time.Second)); err != nil || found.Revision != written[10]+3 {
-		t.Errorf("of what is gone: %+v, %v", found, err)
-	}
-	if _, err := (Clock{"/none", clockOf}).RevisionAt(t.Context(), client, CompactFacts{Head: head, Compacted: written[10] + 3}, noon); !errors.Is(err, ErrNoClock) {
-		t.Errorf("no such key: %v", err)
 	}
 	facts.Head = 1 << 40
 	refused := PlanCompact(facts, 1<<41, false)

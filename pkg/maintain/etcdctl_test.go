@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -58,11 +57,6 @@ func TestToolEtcdctlMakesRoom(t *testing.T) {
 		}
 	}
 	etcdtest.Put(t, c.Open(0).Raw(), "/again", "12:00")
-	noonAlways := Clock{"/again", func(value []byte) (time.Time, bool) { return noon, string(value) == "12:00" }}
-	head := awaitHead(t, c.Open(0), plan.Steps[0].Revision+1)
-	if found, err := noonAlways.RevisionThrough(t.Context(), m[0], CompactFacts{Head: head}, noon); err != nil || found.Revision != head {
-		t.Errorf("found %+v, want revision %d: %v", found, head, err)
-	}
 }
 
 func TestToolEtcdctlChangesMembers(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -35,7 +34,7 @@ type group struct {
 
 func (g *group) estimate() int64 { return g.stored / max(g.read, 1) * max(g.keys, g.read) }
 
-func (g *group) add(kv etcd.KeyValue) {
+func (g *group) add(kv etcd.Record) {
 	g.read, g.stored, g.last = g.read+1, g.stored+storedSize(kv), kv.Key
 }
 
@@ -65,28 +64,29 @@ func (c *Contents) describeLargest() string {
 
 // Limits of a survey.
 const (
-	firstPage   = 8 // keys; a value may have 1.5 MiB
-	largestPage = 128
-	pageBytes   = 2 << 20
-	mostGroups  = 1000
-	mostBytes   = 256 << 20
+	firstPage     = 8 // keys; a value may have 1.5 MiB
+	largestPage   = 128
+	pageBytes     = 2 << 20
+	mostGroups    = 1000
+	mostBytes     = 256 << 20
+	largestAnswer = 32 << 20 // limits the memory for large values that follow small ones
 )
 
 // SurveyContents measures the live data at the member's current revision. It counts the keys of every group, and reads as many
 // values as it can before ctx ends, up to 256 MiB. It returns an error if it could not even count.
-func SurveyContents(ctx context.Context, read KeyReader, revision int64) (*Contents, error) {
+func SurveyContents(ctx context.Context, keys etcd.Keys, revision int64) (*Contents, error) {
 	c := &Contents{}
 	if revision > 1 {
-		_, err := read(ctx, KeyRequest{From: "x", End: "y", Limit: 1, Revision: revision - 1})
+		_, err := readSample(ctx, keys, etcd.Range{From: "x", End: "y", Limit: 1, Revision: revision - 1})
 		if err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
 			return nil, err
 		}
 		c.HasHistory = err == nil
 	}
-	if err := c.count(ctx, read, revision); err != nil {
+	if err := c.count(ctx, keys, revision); err != nil {
 		return nil, err
 	}
-	c.Exact = c.sample(ctx, read, revision)
+	c.Exact = c.sample(ctx, keys, revision)
 	for _, g := range c.groups {
 		c.Stored += g.estimate()
 	}
@@ -94,10 +94,16 @@ func SurveyContents(ctx context.Context, read KeyReader, revision int64) (*Conte
 	return c, nil
 }
 
+// readSample sends one request, which needs no quorum.
+func readSample(ctx context.Context, keys etcd.Keys, r etcd.Range) (etcd.Batch, error) {
+	r.Serializable, r.MaxBytes = true, largestAnswer
+	return keys.Get(ctx, r)
+}
+
 // count finds the groups. Each answer has the number of keys up to the end, so a group has the difference of two.
-func (c *Contents) count(ctx context.Context, read KeyReader, revision int64) error {
+func (c *Contents) count(ctx context.Context, keys etcd.Keys, revision int64) error {
 	for from := ""; len(c.groups) < mostGroups; {
-		page, err := read(ctx, KeyRequest{From: from, Limit: firstPage, Revision: revision})
+		page, err := readSample(ctx, keys, etcd.Range{From: from, End: etcd.NoEnd, Limit: firstPage, Revision: revision})
 		if err != nil {
 			return err
 		}
@@ -105,7 +111,7 @@ func (c *Contents) count(ctx context.Context, read KeyReader, revision int64) er
 			c.groups[n-1].keys -= page.Count
 		}
 		var g *group
-		for i, kv := range page.KeyValues {
+		for i, kv := range page.Records {
 			if g == nil || !strings.HasPrefix(kv.Key, g.prefix) {
 				if g != nil {
 					g.keys = g.read
@@ -115,21 +121,22 @@ func (c *Contents) count(ctx context.Context, read KeyReader, revision int64) er
 			}
 			g.add(kv)
 		}
-		if g == nil || page.Count <= int64(len(page.KeyValues)) {
+		if g == nil || page.Count <= int64(len(page.Records)) {
 			return nil
 		}
-		if from = g.end(); from == "" {
+		from = g.end()
+		if from == etcd.NoEnd {
 			return nil
 		}
 	}
 	return fmt.Errorf("survey the keys: more than %d prefixes", mostGroups)
 }
 
-// end returns the first key after the group, or "" if there is none.
-func (g *group) end() string { return strings.TrimSuffix(clientv3.GetPrefixRangeEnd(g.prefix), "\x00") }
+// end returns the first key after the group, or etcd.NoEnd.
+func (g *group) end() string { return etcd.Prefix(g.prefix).End }
 
 // sample reads more of the groups, in turns, and reports whether it has read all keys.
-func (c *Contents) sample(ctx context.Context, read KeyReader, revision int64) bool {
+func (c *Contents) sample(ctx context.Context, keys etcd.Keys, revision int64) bool {
 	for total := int64(0); total < mostBytes; {
 		open := slices.DeleteFunc(slices.Clone(c.groups), func(g *group) bool { return g.read >= g.keys })
 		if len(open) == 0 {
@@ -140,12 +147,12 @@ func (c *Contents) sample(ctx context.Context, read KeyReader, revision int64) b
 		})
 		// The page begins with the last key again: the one after it ends in NUL, which no command line can have.
 		limit := 1 + min(max(pageBytes*g.read/g.stored, 1), 2*g.read, largestPage)
-		page, err := read(ctx, KeyRequest{From: g.last, End: g.end(), Limit: limit, Revision: revision})
-		if err != nil || len(page.KeyValues) < 2 {
+		page, err := readSample(ctx, keys, etcd.Range{From: g.last, End: g.end(), Limit: limit, Revision: revision})
+		if err != nil || len(page.Records) < 2 {
 			return false
 		}
 		before := g.stored
-		for _, kv := range page.KeyValues[1:] {
+		for _, kv := range page.Records[1:] {
 			g.add(kv)
 		}
 		g.pages, total = g.pages+1, total+g.stored-before
@@ -172,7 +179,7 @@ func prefixOf(key string) string {
 
 // storedSize returns the room for a record among others of its size. A defragmentation fills 90% of a page, and puts at
 // least two records into a node, which takes whole pages (bbolt, node.go, splitIndex).
-func storedSize(kv etcd.KeyValue) int64 {
+func storedSize(kv etcd.Record) int64 {
 	const page, overhead = 4096, 50
 	size := int64(len(kv.Key) + len(kv.Value) + overhead)
 	records := max(page*9/10/size, 2)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -78,28 +77,34 @@ func TestRaisedQuotaHasRoom(t *testing.T) {
 	}
 }
 
-// readerOf reads sorted keys, and fails after some requests.
-func readerOf(all []etcd.KeyValue, requests int) KeyReader {
-	return func(_ context.Context, r KeyRequest) (page KeyPage, err error) {
-		if requests--; requests < 0 {
-			return page, context.DeadlineExceeded
-		}
-		if r.Revision < 10 {
-			return page, rpctypes.ErrCompacted
-		}
-		for _, kv := range all {
-			if kv.Key >= r.From && (r.End == "" || kv.Key < r.End) {
-				if page.Count++; page.Count <= r.Limit {
-					page.KeyValues = append(page.KeyValues, kv)
-				}
+// sortedKeys is a member that fails after some requests.
+type sortedKeys struct {
+	etcd.Keys
+	all      []etcd.Record
+	requests int
+}
+
+func (s *sortedKeys) Get(_ context.Context, r etcd.Range) (page etcd.Batch, err error) {
+	s.requests--
+	if s.requests < 0 {
+		return page, context.DeadlineExceeded
+	}
+	if r.Revision < 10 {
+		return page, rpctypes.ErrCompacted
+	}
+	for _, kv := range s.all {
+		if kv.Key >= r.From && (r.End == etcd.NoEnd || kv.Key < r.End) {
+			page.Count++
+			if page.Count <= r.Limit {
+				page.Records = append(page.Records, kv)
 			}
 		}
-		return page, nil
 	}
+	return page, nil
 }
 
 func TestSurvey(t *testing.T) {
-	var all []etcd.KeyValue
+	var all []etcd.Record
 	var stored int64
 	for prefix, n := range map[string]int{"/registry/a.io/things/": 3, "/registry/leases/": 900, "/registry/secrets/": 300, "/registry/z/": 2, "key-": 40} {
 		value := make([]byte, 100)
@@ -107,17 +112,17 @@ func TestSurvey(t *testing.T) {
 			value = make([]byte, 50_000)
 		}
 		for i := range n {
-			all = append(all, etcd.KeyValue{Key: fmt.Sprintf("%s%04d", prefix, i), Value: value})
+			all = append(all, etcd.Record{Key: fmt.Sprintf("%s%04d", prefix, i), Value: value})
 			stored += storedSize(all[len(all)-1])
 		}
 	}
-	slices.SortFunc(all, func(a, b etcd.KeyValue) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(all, func(a, b etcd.Record) int { return strings.Compare(a.Key, b.Key) })
 	for _, test := range []struct {
 		requests       int
 		revision       int64
 		exact, history bool
 	}{{1000, 11, true, true}, {6, 10, false, false}} {
-		c, err := SurveyContents(t.Context(), readerOf(all, test.requests), test.revision)
+		c, err := SurveyContents(t.Context(), &sortedKeys{all: all, requests: test.requests}, test.revision)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -125,23 +130,7 @@ func TestSurvey(t *testing.T) {
 			t.Errorf("%d requests: %+v, %s; want %d bytes", test.requests, c, c.Largest(), stored)
 		}
 	}
-	if _, err := SurveyContents(t.Context(), readerOf(all, 2), 11); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := SurveyContents(t.Context(), &sortedKeys{all: all, requests: 2}, 11); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("without time to count: %v", err)
-	}
-}
-
-func TestEtcdctl(t *testing.T) {
-	read := EtcdctlReader(func(_ context.Context, _ io.Reader, stdout io.Writer, args ...string) error {
-		if slices.Contains(args, "--rev=1") {
-			return errors.New("Error: etcdserver: mvcc: required revision has been compacted")
-		}
-		_, err := io.WriteString(stdout, `{"header":{"revision":5},"kvs":[{"key":"YQ==","version":1,"value":"Yg=="}],"more":true,"count":7}`)
-		return err
-	})
-	if page, err := read(t.Context(), KeyRequest{Revision: 5}); err != nil || page.Count != 7 || page.KeyValues[0].Key != "a" {
-		t.Errorf("%+v, %v", page, err)
-	}
-	if _, err := read(t.Context(), KeyRequest{Revision: 1}); !errors.Is(err, rpctypes.ErrCompacted) {
-		t.Errorf("a compacted revision: %v", err)
 	}
 }

@@ -1,133 +1,100 @@
 package past
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
-	"time"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // Live is a running etcd, read and written through one member.
-type Live struct{ *etcd.Client }
-
-// The number of keys in one request. A value can be up to 1.5 MiB, so the first page is small. The size of its values
-// shows how many keys fit in a next page of about pageBytes.
-const (
-	firstPage    = 10
-	page         = 500
-	pageKeysOnly = 10_000
-	pageBytes    = 8 << 20
-)
+type Live struct{ Client etcd.Keys }
 
 // Bounds implements [Source].
-func (l Live) Bounds(ctx context.Context) (floor, head int64, err error) {
-	answer, err := l.Raw().Get(ctx, "\x00", clientv3.WithCountOnly())
-	if err != nil {
-		return 0, 0, fmt.Errorf("read etcd's revision: %w", err)
-	}
-	ctx, cancel := context.WithTimeout(ctx, longestSilence) // it is read with a watch
-	defer cancel()
-	floor, err = l.CompactRevision(ctx)
-	return max(floor, 1), answer.Header.Revision, err
-}
+func (l Live) Bounds(ctx context.Context) (floor, head int64, err error) { return l.Client.Bounds(ctx) }
 
 // Range implements [Source].
 func (l Live) Range(ctx context.Context, span Span, revision int64) iter.Seq2[KeyValue, error] {
+	r := etcd.Range{From: span.From, End: span.End, Revision: revision, Limit: span.Limit, KeysOnly: span.KeysOnly}
 	return func(yield func(KeyValue, error) bool) {
-		options := []clientv3.OpOption{clientv3.WithRange(span.End), clientv3.WithRev(revision)}
-		limit := int64(firstPage)
-		if span.KeysOnly {
-			options, limit = append(options, clientv3.WithKeysOnly()), pageKeysOnly
-		}
-		for from, sent := span.From, int64(0); ; {
-			if span.Limit > 0 {
-				limit = min(limit, span.Limit-sent)
-			}
-			answer, err := l.Raw().Get(ctx, from, append(options, clientv3.WithLimit(limit))...)
+		for record, err := range etcd.ReadRange(ctx, l.Client, r, 0) {
 			if err != nil {
-				yield(KeyValue{}, forgotten(revision, err))
+				err = readError(revision, err)
+			}
+			if !yield(keyValue(record), err) {
 				return
-			}
-			bytes := 1
-			for _, kv := range answer.Kvs {
-				if !yield(keyValue(kv), nil) {
-					return
-				}
-				from = string(kv.Key) + "\x00"
-				bytes += len(kv.Value)
-			}
-			sent += int64(len(answer.Kvs))
-			if !answer.More || sent == span.Limit {
-				return
-			}
-			if !span.KeysOnly {
-				limit = int64(min(page, max(1, len(answer.Kvs)*pageBytes/bytes)))
 			}
 		}
 	}
 }
-
-// together is how many keys are read in one transaction: etcd's default limit is 128 operations.
-const together = 100
 
 // Newest implements [Source].
 func (l Live) Newest(ctx context.Context, keys []string) (map[string]KeyValue, error) {
 	return newest(ctx, l, keys)
 }
 
-func keyValue(kv *mvccpb.KeyValue) KeyValue {
-	return KeyValue{string(kv.Key), kv.Value, kv.CreateRevision, kv.ModRevision, kv.Lease, nil}
-}
-
-func forgotten(revision int64, err error) error {
-	if errors.Is(err, rpctypes.ErrCompacted) {
-		return fmt.Errorf("%w: it was compacted beyond %d", ErrForgotten, revision)
+// GetMany is one request of [GetAll].
+func (l Live) GetMany(ctx context.Context, wanted []Version) ([]*KeyValue, error) {
+	ranges := make([]etcd.Range, len(wanted))
+	for i, v := range wanted {
+		ranges[i] = etcd.Range{From: v.Key, End: v.End, Revision: v.Revision, Limit: 1}
 	}
-	return fmt.Errorf("read etcd at revision %d: %w", revision, err)
+	batches, err := l.Client.GetMany(ctx, ranges)
+	if err != nil {
+		return nil, readError(wanted[0].Revision, err)
+	}
+	found := make([]*KeyValue, len(wanted))
+	for i, batch := range batches {
+		for _, record := range batch.Records {
+			found[i] = new(keyValue(record))
+		}
+	}
+	return found, nil
 }
 
 // Changes implements [Source].
 func (l Live) Changes(ctx context.Context, key string, from, to int64) iter.Seq2[Change, error] {
-	return watchChanges(ctx, l, key, from, to)
-}
-
-// watch implements [watcher].
-func (l Live) watch(ctx context.Context, request watchRequest, each func(watchAnswer) bool) error {
-	stream := clientv3.NewWatcher(l.Raw()) // on a shared stream, progress depends on the other watches
-	defer func() { _ = stream.Close() }()
-	options := []clientv3.OpOption{clientv3.WithRev(request.from)}
-	if isPrefix(request.key) {
-		options = append(options, clientv3.WithPrefix())
-	}
-	answers := stream.Watch(ctx, request.key, options...)
-	ask := time.NewTimer(request.askAfter)
-	defer ask.Stop()
-	for {
-		select {
-		case <-ask.C:
-			if err := stream.RequestProgress(ctx); err != nil {
-				return fmt.Errorf("watch %s: %w", request.key, err)
+	return func(yield func(Change, error) bool) {
+		for event, err := range etcd.ReadChanges(ctx, l.Client, key, from, to) {
+			if compacted, is := errors.AsType[etcd.CompactedError](err); is {
+				err = fmt.Errorf("%w: it was compacted at %d", ErrForgotten, compacted.Revision)
+			} else if errors.Is(err, rpctypes.ErrCompacted) {
+				err = readError(from, err)
 			}
-			ask.Reset(askEvery)
-		case response, open := <-answers:
-			if err := response.Err(); response.CompactRevision == 0 && (err != nil || !open) {
-				return forgotten(request.from, cmp.Or(err, ctx.Err(), errors.New("the watch ended")))
-			}
-			answer := watchAnswer{revision: response.Header.GetRevision(), compacted: response.CompactRevision}
-			for _, event := range response.Events {
-				answer.changes = append(answer.changes, Change{KeyValue: keyValue(event.Kv), Deleted: event.Type == clientv3.EventTypeDelete})
-			}
-			if !each(answer) {
-				return nil
+			if !yield(Change{KeyValue: keyValue(event.Record), Deleted: event.Deleted}, err) {
+				return
 			}
 		}
 	}
+}
+
+// Create is that of [etcd.Keys].
+func (l Live) Create(ctx context.Context, kvs []etcd.KeyValue) (revision int64, err error) {
+	return l.Client.Create(ctx, kvs)
+}
+
+// Rewrite is that of [etcd.Keys].
+func (l Live) Rewrite(ctx context.Context, kv etcd.KeyValue, revision int64) error {
+	return l.Client.Rewrite(ctx, kv, revision)
+}
+
+// Remove deletes a key, unless it has changed since kv was read.
+func (l Live) Remove(ctx context.Context, kv KeyValue) error {
+	return l.Client.Remove(ctx, kv.Key, kv.ModRevision)
+}
+
+func keyValue(r etcd.Record) KeyValue {
+	return KeyValue{r.Key, r.Value, r.CreateRevision, r.ModRevision, r.Lease, nil}
+}
+
+// readError returns the error of a read at a revision.
+func readError(revision int64, err error) error {
+	if errors.Is(err, rpctypes.ErrCompacted) {
+		return fmt.Errorf("%w: it was compacted beyond %d", ErrForgotten, revision)
+	}
+	return fmt.Errorf("read etcd at revision %d: %w", revision, err)
 }

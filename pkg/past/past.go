@@ -348,7 +348,7 @@ func GoneOrGoing(ctx context.Context, s Source, span Span, then, now int64, want
 				return
 			}
 		}
-		for keys := range slices.Chunk(written, together) {
+		for keys := range slices.Chunk(written, etcd.MostOperations) {
 			found, err := goingAmong(ctx, s, keys, then, now)
 			if err != nil {
 				yield(Lost{}, err)

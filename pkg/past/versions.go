@@ -3,11 +3,7 @@ package past
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -38,58 +34,12 @@ func GetAll(ctx context.Context, s Source, wanted []Version) ([]*KeyValue, error
 		}
 		return found, nil
 	}
-	for chunk := range slices.Chunk(wanted, together) {
+	for chunk := range slices.Chunk(wanted, etcd.MostOperations) {
 		part, err := many.GetMany(ctx, chunk)
 		if err != nil {
 			return nil, err
 		}
 		found = append(found, part...)
-	}
-	return found, nil
-}
-
-// GetMany is one request of [GetAll].
-func (l Live) GetMany(ctx context.Context, wanted []Version) ([]*KeyValue, error) {
-	gets := make([]clientv3.Op, len(wanted))
-	for i, v := range wanted {
-		gets[i] = clientv3.OpGet(v.Key, clientv3.WithRev(v.Revision), clientv3.WithRange(v.End), clientv3.WithLimit(1))
-	}
-	answer, err := l.Raw().Txn(ctx).Then(gets...).Commit()
-	if err != nil {
-		return nil, forgotten(wanted[0].Revision, err)
-	}
-	found := make([]*KeyValue, len(wanted))
-	for i, response := range answer.Responses {
-		for _, kv := range response.GetResponseRange().GetKvs() {
-			found[i] = new(keyValue(kv))
-		}
-	}
-	return found, nil
-}
-
-// GetMany is one request of [GetAll].
-func (e Exec) GetMany(ctx context.Context, wanted []Version) ([]*KeyValue, error) {
-	gets := make([]string, len(wanted))
-	for i, v := range wanted {
-		gets[i] = fmt.Sprintf("get --rev=%d %s", v.Revision, quote(v.Key))
-		if v.End != "" {
-			gets[i] += " " + quote(v.End) + " --limit=1"
-		}
-	}
-	answer, err := e.txn(ctx, nil, gets)
-	switch {
-	case err != nil && compacted(err):
-		return nil, fmt.Errorf("%w: it was compacted beyond %d", ErrForgotten, wanted[0].Revision)
-	case err != nil:
-		return nil, fmt.Errorf("read %s: %w", etcd.Count(len(wanted), "key"), err)
-	case len(answer.Responses) != len(wanted):
-		return nil, errors.New("etcdctl gave no answer")
-	}
-	found := make([]*KeyValue, len(wanted))
-	for i, answer := range answer.ranges() {
-		for _, kv := range answer.KVs {
-			found[i] = new(kv.keyValue())
-		}
 	}
 	return found, nil
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -17,7 +19,7 @@ import (
 
 // Member is a running member of etcd.
 type Member struct {
-	Reader   Reader
+	Keys     etcd.Keys
 	Status   etcd.Status   // a recent one: its revision is reported on
 	Quota    int64         // 0 if it is not known
 	Timeout  time.Duration // of one request
@@ -32,16 +34,16 @@ func IsFull(s etcd.Status) bool {
 }
 
 // Live reports on a running member. It reads the newest changes, and then all keys as they were before those. It writes
-// nothing, and needs no quorum with [GRPC].
+// nothing, and needs no quorum over gRPC. If etcd is compacted meanwhile, the error may be past.ErrForgotten.
 func Live(ctx context.Context, m Member, o Options) (*Report, error) {
 	bounded, cancel := context.WithTimeout(ctx, m.Timeout)
-	floor, err := m.Reader.floor(bounded)
+	compacted, err := m.Keys.CompactRevision(bounded)
 	cancel()
 	if err != nil {
 		return nil, err
 	}
 	l := &live{Member: m, counter: newCounter(o, 0), window: Window{From: m.Status.Revision, To: m.Status.Revision}}
-	if err := l.readChanges(ctx, floor); err != nil {
+	if err := l.readChanges(ctx, max(compacted, 1)); err != nil {
 		return nil, err
 	}
 	if err := l.readKeys(ctx); err != nil {
@@ -104,17 +106,27 @@ func (l *live) readStep(ctx context.Context, revisions int64) (bytes int64, err 
 	ctx, cancel := context.WithTimeout(ctx, l.Timeout)
 	defer cancel()
 	seen, last := int64(0), int64(0)
-	err = l.Reader.changes(ctx, l.window.From-revisions+1, l.window.From, func(r snapshot.Record) {
-		if bytes += int64(len(r.Key) + len(r.Value)); r.Revision != last {
-			seen, last = seen+1, r.Revision
+	first := l.window.From - revisions + 1
+	err = l.Keys.AllChanges(ctx, first, l.window.From, func(event etcd.Event) {
+		bytes += int64(len(event.Key) + len(event.Value))
+		if event.ModRevision != last {
+			seen, last = seen+1, event.ModRevision
 		}
-		l.counter.change(r)
+		l.counter.change(snapshot.Record{Revision: event.ModRevision, Key: []byte(event.Key), Value: event.Value, Tombstone: event.Deleted})
 	})
 	if err == nil {
 		l.window.From -= revisions
 		l.window.Unseen += revisions - seen
 	}
-	return bytes, orSlow(ctx, err)
+	return bytes, orSlow(ctx, orForgotten(first, err))
+}
+
+// orForgotten replaces the error of a request for a compacted revision.
+func orForgotten(revision int64, err error) error {
+	if errors.Is(err, rpctypes.ErrCompacted) {
+		return fmt.Errorf("%w: %d", past.ErrForgotten, revision)
+	}
+	return err
 }
 
 // ErrSlow means that a member has not answered a request within the Timeout.
@@ -131,23 +143,24 @@ func orSlow(ctx context.Context, err error) error {
 // readKeys counts the keys as they were at the start of the window.
 func (l *live) readKeys(ctx context.Context) error {
 	revision, pace := l.window.From, pacer{}
-	for pages := newPager(); !pages.done; {
+	for pages := newPager(l.Keys); !pages.done; {
 		bounded, cancel := context.WithTimeout(ctx, l.Timeout)
 		began := time.Now()
-		p, err := l.Reader.page(bounded, pages.next(), revision)
+		p, err := l.Keys.Get(bounded, pages.next(revision))
 		cancel()
 		switch {
-		case errors.Is(err, past.ErrForgotten) && revision < l.window.To:
+		case errors.Is(err, rpctypes.ErrCompacted) && revision < l.window.To:
 			revision = l.window.To // only keys that have changed differ there, and their old versions are gone
 			continue
-		case errors.Is(err, errPageTooLarge):
+		case errors.Is(err, etcd.ErrLargeAnswer) && pages.limit > 1:
 			pages.limit = max(pages.limit/8, 1)
 			continue
 		case err != nil:
-			return fmt.Errorf("read the keys: %w", orSlow(bounded, err))
+			return fmt.Errorf("read the keys: %w", orSlow(bounded, orForgotten(revision, err)))
 		}
 		took := time.Since(began)
-		for _, r := range p.records {
+		for _, kv := range p.Records {
+			r := snapshot.Record{Revision: kv.ModRevision, Key: []byte(kv.Key), Value: kv.Value}
 			if revision == l.window.From || !l.counter.hasChanged(r.Key) {
 				l.counter.older(r)
 			}

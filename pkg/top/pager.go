@@ -3,18 +3,8 @@ package top
 import (
 	"strings"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
-
-// page is the first keys of a span.
-type page struct {
-	records []snapshot.Record
-	more    bool
-	count   int64 // of all keys in the span; 0 if it is not known
-}
 
 const (
 	firstPage = 8 // keys; a value may have 1.5 MiB
@@ -23,7 +13,8 @@ const (
 	// longestSpan limits a request's hidden work: a member counts all keys of the span, whatever the limit, and blocks
 	// writes meanwhile (Revisions in server/storage/mvcc/index.go).
 	longestSpan = 10_000
-	noEnd       = "\x00"
+	// largestPage limits the memory for large values that follow small ones.
+	largestPage = 16 << 20
 )
 
 // pager goes through all keys, in small pages and short spans.
@@ -32,26 +23,37 @@ type pager struct {
 	ends  []string // of the spans that from is in, the shortest last: the keys that share one more byte with it
 	limit int64
 	done  bool
+	// costly means that each request starts etcdctl. No span is then narrowed, and no page is refused for its size.
+	costly bool
 }
 
-func newPager() *pager { return &pager{from: "\x00", ends: []string{noEnd}, limit: firstPage} }
+func newPager(keys etcd.Keys) *pager {
+	_, costly := keys.(etcd.Etcdctl)
+	return &pager{from: "\x00", ends: []string{etcd.NoEnd}, limit: firstPage, costly: costly}
+}
 
-func (p *pager) next() past.Span {
-	return past.Span{From: p.from, End: p.ends[len(p.ends)-1], Limit: p.limit}
+// next returns the request for the next page.
+func (p *pager) next(revision int64) etcd.Range {
+	r := etcd.Range{From: p.from, End: p.ends[len(p.ends)-1], Revision: revision, Limit: p.limit, Serializable: !p.costly}
+	if p.limit > 1 && !p.costly {
+		r.MaxBytes = largestPage
+	}
+	return r
 }
 
 // advance goes past the answer to next.
-func (p *pager) advance(got page) {
-	if n := int64(len(got.records)); n > 0 {
+func (p *pager) advance(got etcd.Batch) {
+	if n := int64(len(got.Records)); n > 0 {
 		bytes := 0
-		for _, r := range got.records {
+		for _, r := range got.Records {
 			bytes += len(r.Key) + len(r.Value)
 		}
 		p.limit = max(min(2*p.limit, mostKeys, n*pageBytes/int64(bytes)), 1)
-		if got.more {
-			last := string(got.records[n-1].Key)
-			if p.from = last + "\x00"; got.count > longestSpan {
-				p.narrow(string(got.records[0].Key), last)
+		if got.More {
+			last := got.Records[n-1].Key
+			p.from = last + "\x00"
+			if got.Count > longestSpan && !p.costly {
+				p.narrow(got.Records[0].Key, last)
 			}
 			return
 		}
@@ -66,7 +68,7 @@ func (p *pager) advance(got page) {
 // narrow enters the span of the keys that begin like those of a page, or at least the next shorter span.
 func (p *pager) narrow(first, last string) {
 	for n := len(p.ends); n <= len(last); n++ {
-		p.ends = append(p.ends, clientv3.GetPrefixRangeEnd(last[:n]))
+		p.ends = append(p.ends, etcd.Prefix(last[:n]).End)
 		if n == len(last) || !strings.HasPrefix(first, last[:n+1]) {
 			return
 		}

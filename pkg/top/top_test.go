@@ -22,7 +22,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
@@ -41,7 +40,7 @@ func memberOf(t *testing.T, s *etcdtest.Server) Member {
 	client := must(etcd.Open(etcd.Endpoint{Name: "a", URL: "http://" + s.Etcd.Clients[0].Addr().String()}, etcd.Options{}))(t)
 	t.Cleanup(func() { client.Close() })
 	s.Etcd.Server.Backend().ForceCommit()
-	return Member{Reader: GRPC{client}, Status: must(client.Status(t.Context()))(t), Timeout: time.Minute, Progress: func(int64) {}}
+	return Member{Keys: client, Status: must(client.Status(t.Context()))(t), Timeout: time.Minute, Progress: func(int64) {}}
 }
 
 func fileReport(t *testing.T, path string, o Options) *Report {
@@ -170,14 +169,14 @@ func TestTotalsEqualAnIndependentCount(t *testing.T) {
 
 // spy shows a test the requests for pages.
 type spy struct {
-	Reader
+	etcd.Keys
 	before func()
-	after  func(page, error)
+	after  func(etcd.Batch, error)
 }
 
-func (s spy) page(ctx context.Context, span past.Span, revision int64) (page, error) {
+func (s spy) Get(ctx context.Context, r etcd.Range) (etcd.Batch, error) {
 	s.before()
-	p, err := s.Reader.page(ctx, span, revision)
+	p, err := s.Keys.Get(ctx, r)
 	s.after(p, err)
 	return p, err
 }
@@ -209,12 +208,12 @@ func TestLiveDataIsThatOfOneRevision(t *testing.T) {
 	s.Delete(t, "/a/300")
 	m, pages := memberOf(t, s), 0
 	want := must(Live(t.Context(), m, Options{By: ByResource}))(t).Total
-	m.Reader = spy{m.Reader, func() {
+	m.Keys = spy{m.Keys, func() {
 		s.Put(t, fmt.Sprint("/b/", pages), "later")
 		if pages++; pages == 3 {
 			must(s.Client.Compact(t.Context(), m.Status.Revision))(t)
 		}
-	}, func(page, error) {}}
+	}, func(etcd.Batch, error) {}}
 	if got := must(Live(t.Context(), m, Options{By: ByResource}))(t).Total; got.Objects != 600 || got.Bytes != want.Bytes || pages < 4 {
 		t.Errorf("with writes and a compaction between %d pages: %+v, want %+v", pages, got, want)
 	}
@@ -231,12 +230,12 @@ func TestPagesAreSmall(t *testing.T) {
 	compact(t, s)
 	m := memberOf(t, s)
 	var counted, most int64
-	m.Reader = spy{m.Reader, func() {}, func(p page, _ error) {
+	m.Keys = spy{m.Keys, func() {}, func(p etcd.Batch, _ error) {
 		bytes := int64(0)
-		for _, r := range p.records {
+		for _, r := range p.Records {
 			bytes += int64(len(r.Value))
 		}
-		counted, most = counted+p.count, max(most, bytes)
+		counted, most = counted+p.Count, max(most, bytes)
 	}}
 	r := must(Live(t.Context(), m, Options{By: ByResource}))(t)
 	if unnarrowed := int64(small / mostKeys * small / 2); r.Total.Objects != small+large+1 || most > largestPage || counted > unnarrowed/2 {
@@ -255,15 +254,15 @@ func TestPagerReadsEveryKey(t *testing.T) {
 	keys = slices.Sorted(slices.Values(keys[1:]))
 	for limit := int64(1); limit < 10; limit++ {
 		var got []string
-		for p := newPager(); !p.done && len(got) <= len(keys); {
-			span, answer := p.next(), page{count: longestSpan + 1}
+		for p := newPager(nil); !p.done && len(got) <= len(keys); {
+			span, answer := p.next(0), etcd.Batch{Count: longestSpan + 1}
 			for _, key := range keys {
 				switch {
-				case key < span.From || span.End != noEnd && key >= span.End:
-				case int64(len(answer.records)) == limit:
-					answer.more = true
+				case key < span.From || span.End != etcd.NoEnd && key >= span.End:
+				case int64(len(answer.Records)) == limit:
+					answer.More = true
 				default:
-					answer.records, got = append(answer.records, snapshot.Record{Key: []byte(key)}), append(got, key)
+					answer.Records, got = append(answer.Records, etcd.Record{Key: key}), append(got, key)
 				}
 			}
 			p.advance(answer)
@@ -291,6 +290,17 @@ func TestLongHistoryIsReadInPart(t *testing.T) {
 	}
 }
 
+// slashesOnly is a member whose changes are read like those of an etcd.Etcdctl.
+type slashesOnly struct{ etcd.Keys }
+
+func (s slashesOnly) AllChanges(ctx context.Context, first, last int64, each func(etcd.Event)) error {
+	return s.Keys.AllChanges(ctx, first, last, func(event etcd.Event) {
+		if strings.HasPrefix(event.Key, "/") {
+			each(event)
+		}
+	})
+}
+
 func TestEtcdctlSeesOnlyKeysWithASlash(t *testing.T) {
 	t.Parallel()
 	s := etcdtest.StartServer(t)
@@ -301,7 +311,7 @@ func TestEtcdctlSeesOnlyKeysWithASlash(t *testing.T) {
 	want := must(Live(t.Context(), m, Options{By: ByResource}))(t)
 	s.Put(t, "other", "1")
 	m = memberOf(t, s)
-	m.Reader = Etcdctl{past.Live{Client: m.Reader.(GRPC).Client}}
+	m.Keys = slashesOnly{m.Keys}
 	if got := must(Live(t.Context(), m, Options{By: ByResource}))(t); got.Total != want.Total || got.Window.Unseen != 1 || want.Window.Unseen != 0 {
 		t.Errorf("%+v and %+v, want %+v", got.Total, got.Window, want.Total)
 	}
@@ -373,47 +383,33 @@ func TestRemedyOfAFullEtcd(t *testing.T) {
 	}
 }
 
-// The changes of one step are too large for one answer.
-func TestChangesInFragments(t *testing.T) {
-	t.Parallel()
-	s := etcdtest.StartServer(t)
-	const count = largestAnswer>>20 + 2
-	for range count {
-		s.Put(t, "/large", strings.Repeat("x", 1<<20))
-	}
-	m, seen := memberOf(t, s), 0
-	if err := m.Reader.changes(t.Context(), m.Status.Revision-count+1, m.Status.Revision, func(snapshot.Record) { seen++ }); err != nil || seen != count {
-		t.Errorf("%d changes, want %d: %v", seen, count, err)
-	}
-}
-
 // silent is a member that doesn't send its history, or its keys either.
 type silent struct {
-	Reader
+	etcd.Keys
 	keys bool
 }
 
-func (silent) floor(context.Context) (int64, error) { return 1, nil }
+func (silent) CompactRevision(context.Context) (int64, error) { return 0, nil }
 
-func (silent) changes(ctx context.Context, _, _ int64, _ func(snapshot.Record)) error {
+func (silent) AllChanges(ctx context.Context, _, _ int64, _ func(etcd.Event)) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-func (s silent) page(ctx context.Context, _ past.Span, _ int64) (page, error) {
+func (s silent) Get(ctx context.Context, _ etcd.Range) (etcd.Batch, error) {
 	if s.keys {
-		return page{records: []snapshot.Record{{Key: []byte("/registry/pods/shop/a")}}}, nil
+		return etcd.Batch{Records: []etcd.Record{{Key: "/registry/pods/shop/a"}}}, nil
 	}
 	<-ctx.Done()
-	return page{}, ctx.Err()
+	return etcd.Batch{}, ctx.Err()
 }
 
 func TestSlowMember(t *testing.T) {
-	m := Member{Reader: silent{keys: true}, Status: etcd.Status{Revision: 9}, Timeout: time.Millisecond, Progress: func(int64) {}}
+	m := Member{Keys: silent{keys: true}, Status: etcd.Status{Revision: 9}, Timeout: time.Millisecond, Progress: func(int64) {}}
 	if r := must(Live(t.Context(), m, Options{By: ByResource}))(t); r.Total.Objects != 1 || r.Window.Unread != 8 {
 		t.Errorf("without its history: %+v", r)
 	}
-	m.Reader = silent{}
+	m.Keys = silent{}
 	if _, err := Live(t.Context(), m, Options{By: ByResource}); !errors.Is(err, ErrSlow) {
 		t.Errorf("without its keys: %v", err)
 	}

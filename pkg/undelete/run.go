@@ -27,7 +27,7 @@ const (
 // deletes them.
 const pause = 200 * time.Millisecond
 
-// Etcd is a running etcd, for example [past.Live] or [past.Exec].
+// Etcd is a running etcd, for example [past.Live].
 type Etcd interface {
 	past.Source
 	Writer

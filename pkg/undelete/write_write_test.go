@@ -61,8 +61,9 @@ const configMaps = "/registry/configmaps/shop/"
 // deletedShop starts an etcd in which the namespace shop was deleted with three ConfigMaps, and plans to bring it back.
 func deletedShop(t *testing.T) (*Run, *clientv3.Client) {
 	t.Helper()
-	live := past.Live{Client: etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)}
-	raw := live.Raw()
+	member := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)
+	live := past.Live{Client: member}
+	raw := member.Raw()
 	etcdtest.Put(t, raw, shop.Key(), string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "shop"}})))
 	for name, owners := range map[string][]metav1.OwnerReference{
 		"owner": nil, "lost-by-hand": nil, "lost-to-collector": {{APIVersion: "v1", Kind: "ConfigMap", Name: "owner", UID: "owner"}},

@@ -28,10 +28,10 @@ func openEtcd(t *testing.T) (client *etcd.Client, url string) {
 	return client, url
 }
 
-func etcdctl(t *testing.T, url string) past.Exec {
+func etcdctl(t *testing.T, url string) past.Live {
 	t.Helper()
 	program := controlplane.EtcdPrograms(t).Ctl
-	return past.Exec{Run: func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
+	return past.Live{Client: etcd.Etcdctl(func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
 		var stderr strings.Builder
 		cmd := exec.CommandContext(ctx, program, append([]string{"--endpoints", url}, args...)...)
 		cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = []string{}, stdin, stdout, &stderr
@@ -39,7 +39,7 @@ func etcdctl(t *testing.T, url string) past.Exec {
 			return fmt.Errorf("%w: %s", err, &stderr)
 		}
 		return nil
-	}}
+	})}
 }
 
 // The tests run on the etcd that they are about, or this one is skipped to say that they didn't.

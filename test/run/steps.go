@@ -42,7 +42,7 @@ func recoverApart(c call) []call {
 // toolPackages are the packages that have tests with the tag tools.
 func toolPackages() []string {
 	return []string{
-		"./pkg/maintain", "./pkg/node", "./pkg/past/serve", "./pkg/recover", "./pkg/restore", "./pkg/store",
+		"./pkg/etcd", "./pkg/maintain", "./pkg/node", "./pkg/past/serve", "./pkg/recover", "./pkg/restore", "./pkg/store",
 		"./test/archive", "./test/chart", "./test/docs", "./test/lint", "./test/newcode", "./test/onnode", "./test/prometheus", "./test/promises",
 		"./test/run", "./test/s3",
 	}

@@ -241,7 +241,7 @@ var PlainRules = rules{
 	is(maintain.ErrFull, "see what fills it, and how to fix that: %s", SeeStatus),
 	is(past.ErrForgotten, "look for an older state in your backups: %s", SeeBackups),
 	is(past.ErrNotDeleted, "look for an older state in your backups: %s", SeeBackups),
-	is(past.ErrSilent, "a snapshot keeps what etcd is about to forget, and --from-file reads it; take one now: %s", command.New(command.Cluster, "backup")),
+	is(etcd.ErrSilent, "a snapshot keeps what etcd is about to forget, and --from-file reads it; take one now: %s", command.New(command.Cluster, "backup")),
 	is(undelete.ErrTooMuch, "bring back one namespace or object at a time: %s", command.New(command.Cluster, "undelete", "namespace/NAME")),
 	is(past.ErrTooMany, "look at a single moment instead, such as one hour ago: %s", command.New(command.Archive, "at", "1h")),
 	is(past.ErrNoPrefix, "choose the etcd of your control plane, or name its key prefix: %s", withPrefix),

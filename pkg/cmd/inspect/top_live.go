@@ -32,7 +32,7 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 		return result{}, err
 	}
 	defer c.Close() //nolint:errcheck // the connections are only read from
-	m, reader := o.chooseMember(ctx, c)
+	m := o.chooseMember(ctx, c)
 	if m == nil {
 		return result{}, cli.Unread(ctx, c, o.Timeout)
 	}
@@ -51,7 +51,7 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 	quota := o.quotaOf(ctx, m, status)
 	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "reading "+render.Clean(m.Name))
 	report, err := o.read(ctx, c, m, top.Member{
-		Reader: reader, Status: status, Quota: quota, RaiseQuota: raiseQuota(c, status, quota), Timeout: max(o.Timeout, pageTimeout),
+		Keys: m.Keys(), Status: status, Quota: quota, RaiseQuota: raiseQuota(c, status, quota), Timeout: max(o.Timeout, pageTimeout),
 		Progress: func(bytes int64) { progress.Set(bytes, 0) },
 	}, rows)
 	progress.Done()
@@ -97,9 +97,9 @@ func raiseQuota(c *connect.Cluster, status etcd.Status, quota int64) command.Tex
 }
 
 // chooseMember returns a member that most others agree with, a follower if there is one, or else nil.
-func (o *options) chooseMember(ctx context.Context, c *connect.Cluster) (*connect.Member, top.Reader) {
+func (o *options) chooseMember(ctx context.Context, c *connect.Cluster) *connect.Member {
 	if client := c.Reader(ctx, o.Timeout); client != nil {
-		return c.Members[slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Client == client })], top.GRPC{Client: client}
+		return c.Members[slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Client == client })]
 	}
 	var chosen *connect.Member
 	for i, m := range c.Members {
@@ -112,10 +112,7 @@ func (o *options) chooseMember(ctx context.Context, c *connect.Cluster) (*connec
 			}
 		}
 	}
-	if chosen == nil {
-		return nil, nil
-	}
-	return chosen, top.Etcdctl{Source: past.Exec{Run: chosen.Etcdctl}}
+	return chosen
 }
 
 func (o *options) statusOf(ctx context.Context, m *connect.Member) (etcd.Status, error) {

@@ -39,7 +39,7 @@ func goldenViews(t *testing.T, name string, c *cluster) {
 	check(t, err)
 	defer client.Close()
 	m := top.Member{
-		Reader: top.GRPC{Client: client}, Status: etcd.Status{Revision: c.Revision(t), DBSize: 7 << 20, DBSizeInUse: 6 << 20},
+		Keys: client, Status: etcd.Status{Revision: c.Revision(t), DBSize: 7 << 20, DBSizeInUse: 6 << 20},
 		Quota: 8 << 20, Timeout: time.Minute, Progress: func(int64) {},
 	}
 	by := map[string]top.By{"events": top.ByResource, "huge": top.ByObject, "loop": top.ByClient}[name]

@@ -273,7 +273,7 @@ func (d decrypting) GetMany(ctx context.Context, wanted []past.Version) ([]*past
 	return past.GetAll(ctx, d.Source, wanted)
 }
 
-// member is a running etcd, as [past.Live] or [past.Exec].
+// member is a running etcd, such as [past.Live].
 type member interface {
 	past.Source
 	writer
@@ -294,7 +294,7 @@ func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (mem
 		if m.Etcdctl == nil {
 			continue
 		}
-		through := past.Exec{Run: m.Etcdctl}
+		through := past.Live{Client: m.Etcdctl}
 		bounded, cancel := context.WithTimeout(ctx, t.Timeout)
 		_, err := past.Get(bounded, through, "x", 0)
 		cancel()

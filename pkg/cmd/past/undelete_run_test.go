@@ -28,9 +28,10 @@ import (
 // The check after the write ends with a result for each answer of the API server.
 func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 	t.Parallel()
-	live := past.Live{Client: etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)}
+	member := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)
+	live := past.Live{Client: member}
 	target := undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
-	etcdtest.Put(t, live.Raw(), target.Key(), string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "shop"}})))
+	etcdtest.Put(t, member.Raw(), target.Key(), string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "shop"}})))
 	const list = `{"apiVersion":"meta.k8s.io/v1","kind":"PartialObjectMetadataList","items":[%s]}`
 	for _, test := range []struct {
 		status       int
@@ -42,7 +43,7 @@ func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 	} {
 		api := apiserver.New()
 		api.Answer("/api/v1/namespaces", func(*http.Request) (string, error) { return test.answer, refusal(test.status) })
-		if _, err := live.Raw().Delete(t.Context(), target.Key()); err != nil {
+		if _, err := member.Raw().Delete(t.Context(), target.Key()); err != nil {
 			t.Fatal(err)
 		}
 		s, out, errOut := clitest.NewSession(nil)

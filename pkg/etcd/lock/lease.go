@@ -94,6 +94,9 @@ func look(ctx context.Context, members []etcd.Source, timeout time.Duration, id 
 	return Holder{}, nil, fmt.Errorf("look at the lock: %w", err)
 }
 
+// mostKeys limits how many keys of the lock are read.
+const mostKeys = 16
+
 // anyHolder returns a holder of either form of the lock. It ignores the lease own.
 func anyHolder(ctx context.Context, m etcd.Control, own int64) (Holder, error) {
 	if own != ID {
@@ -101,7 +104,9 @@ func anyHolder(ctx context.Context, m etcd.Control, own int64) (Holder, error) {
 			return h, err
 		}
 	}
-	leases, err := m.LeasesBelow(ctx, keyPrefix)
+	first := etcd.Prefix(keyPrefix)
+	first.Limit, first.Serializable = mostKeys, true
+	keys, err := m.Get(ctx, first)
 	switch {
 	case errors.Is(err, rpctypes.ErrCorrupt): // etcd then grants no lock either
 	case errors.Is(err, rpctypes.ErrPermissionDenied), errors.Is(err, etcd.ErrLogin): // its roles must not block a repair
@@ -109,7 +114,8 @@ func anyHolder(ctx context.Context, m etcd.Control, own int64) (Holder, error) {
 	case err != nil:
 		return Holder{}, err
 	}
-	for _, id := range leases {
+	for _, key := range keys.Records {
+		id := key.Lease
 		if id == own {
 			continue
 		}

@@ -45,18 +45,12 @@ func (c Compact) Collect(ctx context.Context, overview etcd.Overview) (facts mai
 	return facts, err
 }
 
-func (c Compact) source() past.Source {
-	if c.Member.Client == nil {
-		return past.Exec{Run: c.Member.Etcdctl}
-	}
-	return past.Live{Client: c.Member.Client}
-}
-
 // bounds returns the revision of the last compaction, or 0, and the newest. With a client, that needs no quorum.
 func (c Compact) bounds(ctx context.Context) (compacted, head int64, err error) {
 	client := c.Member.Client
 	if client == nil {
-		if compacted, head, err = c.source().Bounds(ctx); compacted == 1 {
+		compacted, head, err = c.Member.Etcdctl.Bounds(ctx)
+		if compacted == 1 {
 			compacted = 0
 		}
 		return compacted, head, err
@@ -72,16 +66,16 @@ func (c Compact) bounds(ctx context.Context) (compacted, head int64, err error) 
 // containsKubernetes reports whether API servers use this etcd: they record their compactions in it
 // (k8s.io/apiserver storage/etcd3/compact.go), or store their objects there.
 func (c Compact) containsKubernetes(ctx context.Context, prefix string) (found bool, err error) {
-	value, _, err := etcd.ControlOf(c.Member.Source).ValueAt(ctx, "compact_rev_key", 0)
-	if err != nil || value != nil {
-		return value != nil, err
-	}
-	if client := c.Member.Client; client != nil {
-		err = client.Scan(ctx, prefix+"/", 1, 1, func(etcd.KeyValue) bool { found = true; return false })
-		return found, err
-	}
-	for _, err := range c.source().Range(ctx, past.Span{From: prefix + "/", End: prefix + "0", Limit: 1, KeysOnly: true}, 0) {
-		return err == nil, err
+	member := etcd.ControlOf(c.Member.Source)
+	for _, r := range []etcd.Range{{From: "compact_rev_key"}, etcd.Prefix(prefix + "/")} {
+		r.Limit, r.KeysOnly, r.Serializable = 1, true, true
+		batch, err := member.Get(ctx, r)
+		if err != nil {
+			return false, fmt.Errorf("read %s: %w", r.From, err)
+		}
+		if len(batch.Records) > 0 {
+			return true, nil
+		}
 	}
 	return false, nil
 }
@@ -89,7 +83,7 @@ func (c Compact) containsKubernetes(ctx context.Context, prefix string) (found b
 // moment returns the newest revision that is older than Keep. It counts back from the last renewal of a Lease if
 // this machine's clock is later: a wrong clock would delete history that must stay.
 func (c Compact) moment(ctx context.Context, prefix string, facts maintain.CompactFacts) (*maintain.Moment, error) {
-	lease, err := past.FindClock(ctx, c.source(), prefix+"/")
+	lease, err := past.FindClock(ctx, past.Live{Client: c.Member.Keys()}, prefix+"/")
 	if errors.Is(err, past.ErrNoClock) {
 		return nil, fmt.Errorf("%w: %s", maintain.ErrNoClock, err.Error())
 	}

@@ -63,16 +63,14 @@ func (s *Survey) hashed(now time.Time, hashes map[string]health.Seen[etcd.Hash])
 }
 
 // keyReader returns a way to read a healthy voter, a follower if there is one, and its status. It returns nil if there is none.
-func keyReader(c *connect.Cluster, overview etcd.Overview) (read maintain.KeyReader, status *etcd.Status) {
+func keyReader(c *connect.Cluster, overview etcd.Overview) (read etcd.Keys, status *etcd.Status) {
 	for _, view := range overview.Members {
 		m := memberOf(c, view)
 		if m == nil || !view.Healthy || view.Status.Learner || view.Agreement != etcd.Agrees || read != nil && view.Leads() {
 			continue
 		}
-		if m.Client != nil {
-			read, status = maintain.GRPCReader(m.Client), view.Status
-		} else if m.Etcdctl != nil {
-			read, status = maintain.EtcdctlReader(m.Etcdctl), view.Status
+		if keys := m.Keys(); keys != nil {
+			read, status = keys, view.Status
 		}
 	}
 	return read, status

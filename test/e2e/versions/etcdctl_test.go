@@ -29,11 +29,11 @@ func TestPastThroughEtcdctl(t *testing.T) {
 	server := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := server.Clients()[0]
 	raw := client.Raw()
-	ctl := past.Exec{Run: func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
+	ctl := past.Live{Client: etcd.Etcdctl(func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
 		c := exec.CommandContext(ctx, filepath.Join(dir, "etcdctl"), append([]string{"--endpoints", server.Members[0].ClientURL}, args...)...)
 		c.Stdin, c.Stdout = stdin, stdout
 		return c.Run()
-	}}
+	})}
 
 	const odd = "k8s\x00\n\xff\xfe\"'\\ $(x) \u2028é\ufffd"
 	written := []etcd.KeyValue{{Key: "/registry/a b\x01", Value: []byte(odd)}, {Key: "/registry/b", Value: []byte("{}")}}

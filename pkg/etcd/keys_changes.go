@@ -1,4 +1,4 @@
-package past
+package etcd
 
 import (
 	"context"
@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // ErrSilent means that several watches of a running etcd brought neither the missing changes nor their end.
@@ -28,13 +27,6 @@ const (
 	longer         = 4 // the factor from one watch to the next
 )
 
-// watcher is a running etcd.
-type watcher interface {
-	Source
-	// watch passes the answers of one watch to each, until each returns false or ctx ends.
-	watch(ctx context.Context, request watchRequest, each func(watchAnswer) bool) error
-}
-
 type watchRequest struct {
 	key      string // if it ends with a slash, all keys that begin with it
 	from     int64
@@ -43,7 +35,7 @@ type watchRequest struct {
 
 // watchAnswer has changes, or a compaction. Without either, it reports progress.
 type watchAnswer struct {
-	changes   []Change
+	changes   []Event
 	compacted int64 // the oldest revision that is left, if the watch needs an older one
 	revision  int64 // etcd's newest
 }
@@ -52,12 +44,12 @@ func isPrefix(key string) bool { return strings.HasSuffix(key, "/") }
 
 // watchPatiently passes answers to each until it returns false. If a watch stays silent, another continues after the
 // last change. The caller's askAfter is the time that a request takes to reach etcd.
-func watchPatiently(ctx context.Context, w watcher, request watchRequest, each func(watchAnswer) bool) error {
+func watchPatiently(ctx context.Context, keys Keys, request watchRequest, each func(watchAnswer) bool) error {
 	request.askAfter += catchUp
 	for silence := firstSilence; ; silence *= longer {
 		watching, cancel := context.WithCancelCause(ctx)
 		limit := time.AfterFunc(request.askAfter+silence, func() { cancel(ErrSilent) })
-		err := w.watch(watching, request, func(answer watchAnswer) bool {
+		err := keys.watch(watching, request, func(answer watchAnswer) bool {
 			if len(answer.changes) > 0 {
 				request.from = answer.changes[len(answer.changes)-1].ModRevision + 1 // etcd never splits a revision
 				limit.Stop()                                                         // a slow caller is no silence
@@ -70,8 +62,8 @@ func watchPatiently(ctx context.Context, w watcher, request watchRequest, each f
 		switch {
 		case err == nil || !errors.Is(context.Cause(watching), ErrSilent):
 			return err
-		case isProxy(ctx, w):
-			return fmt.Errorf("watch %s: %w", request.key, etcd.ErrProxy)
+		case isProxy(ctx, keys):
+			return fmt.Errorf("watch %s: %w", request.key, ErrProxy)
 		case silence >= longestSilence:
 			return fmt.Errorf("watch %s from revision %d: %w: nothing came for %s", request.key, request.from, ErrSilent, silence)
 		}
@@ -79,32 +71,34 @@ func watchPatiently(ctx context.Context, w watcher, request watchRequest, each f
 	}
 }
 
-// isProxy reports whether w is etcd's gRPC proxy, which never answers a request for progress.
-func isProxy(ctx context.Context, w watcher) bool {
-	live, ok := w.(Live)
+// isProxy reports whether keys is etcd's gRPC proxy, which never answers a request for progress.
+func isProxy(ctx context.Context, keys Keys) bool {
+	client, ok := keys.(*Client)
 	if !ok {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, firstSilence))
 	defer cancel()
-	_, err := live.Members(ctx)
-	return errors.Is(err, etcd.ErrProxy)
+	_, err := client.Members(ctx)
+	return errors.Is(err, ErrProxy)
 }
 
-// watchChanges implements [Source.Changes] for a running etcd.
-func watchChanges(ctx context.Context, w watcher, key string, from, to int64) iter.Seq2[Change, error] {
-	return func(yield func(Change, error) bool) {
+// ReadChanges yields the changes of a key between two revisions, including both. If the key ends with a slash, it yields
+// the changes of all keys that begin with it. If some were compacted, the error matches rpctypes.ErrCompacted.
+func ReadChanges(ctx context.Context, keys Keys, key string, from, to int64) iter.Seq2[Event, error] {
+	return func(yield func(Event, error) bool) {
 		if from > to {
 			return
 		}
-		ended, err := newEnd(ctx, w, key, from, to)
+		ended, err := newWatchEnd(ctx, keys, key, from, to)
 		if err != nil {
-			yield(Change{}, err)
+			yield(Event{}, err)
 			return
 		}
 		var compacted int64
-		err = watchPatiently(ctx, w, watchRequest{key: key, from: from, askAfter: ended.roundTrip}, func(answer watchAnswer) bool {
-			if compacted = answer.compacted; compacted > 0 {
+		err = watchPatiently(ctx, keys, watchRequest{key: key, from: from, askAfter: ended.roundTrip}, func(answer watchAnswer) bool {
+			compacted = answer.compacted
+			if compacted > 0 {
 				return false
 			}
 			for _, change := range answer.changes {
@@ -113,49 +107,63 @@ func watchChanges(ctx context.Context, w watcher, key string, from, to int64) it
 				}
 				ended.see(change)
 			}
-			return ended.seen.ModRevision < to && !ended.reached(len(answer.changes) == 0 && answer.revision >= to)
+			progress := len(answer.changes) == 0 && answer.revision >= to
+			return ended.seen.ModRevision < to && !ended.reached(progress)
 		})
 		if compacted > 0 {
-			err = fmt.Errorf("%w: it was compacted at %d", ErrForgotten, compacted)
+			err = CompactedError{compacted}
 		}
 		if err != nil {
-			yield(Change{}, err)
+			yield(Event{}, err)
 		}
 	}
 }
 
-// end recognizes the last event of a watch. Before 3.5.8 etcd may announce progress before it has sent all events (etcd
+// watchEnd recognizes the last event of a watch. Before 3.5.8 etcd may announce progress before it has sent all events (etcd
 // issue 15220): it sends old ones every 100 ms. So a key that is absent both before and after may still have existed in
 // between.
-type end struct {
-	many        bool      // several keys are watched
-	first, last *KeyValue // the single watched key before and after; nil if it didn't exist
-	seen        Change
+type watchEnd struct {
+	many        bool    // several keys are watched
+	first, last *Record // the single watched key before and after; nil if it didn't exist
+	seen        Event
 	at          time.Time     // time of the last event, or of the start of the watch
 	roundTrip   time.Duration // of one request
 }
 
-func newEnd(ctx context.Context, s Source, key string, from, to int64) (*end, error) {
+func newWatchEnd(ctx context.Context, keys Keys, key string, from, to int64) (*watchEnd, error) {
 	began := time.Now()
-	first, err := Get(ctx, s, key, from)
-	e := &end{many: isPrefix(key), first: first, roundTrip: time.Since(began)}
+	first, err := recordAt(ctx, keys, key, from)
+	e := &watchEnd{many: isPrefix(key), first: first, roundTrip: time.Since(began)}
 	if err == nil && !e.many {
-		e.last, err = Get(ctx, s, key, to)
+		e.last, err = recordAt(ctx, keys, key, to)
 	}
 	e.at = time.Now()
 	return e, err
 }
 
-func (e *end) see(change Change) { e.seen, e.at = change, time.Now() }
+// recordAt returns a key as it was at a revision, or nil if it did not exist.
+func recordAt(ctx context.Context, keys Keys, key string, revision int64) (*Record, error) {
+	batch, err := keys.Get(ctx, Range{From: key, Revision: revision})
+	if err != nil {
+		return nil, fmt.Errorf("read etcd at revision %d: %w", revision, err)
+	}
+	if len(batch.Records) == 0 {
+		return nil, nil
+	}
+	return &batch.Records[0], nil
+}
+
+func (e *watchEnd) see(change Event) { e.seen, e.at = change, time.Now() }
 
 // reached reports whether all changes have arrived. progress is whether etcd has just said so.
-func (e *end) reached(progress bool) bool {
+func (e *watchEnd) reached(progress bool) bool {
 	quiet := time.Since(e.at) > time.Second
 	switch {
 	case e.many:
 		return progress && quiet
 	case e.last == nil:
-		return progress && (e.seen.Deleted || e.seen.Key == "" && e.first == nil && quiet)
+		neverSeen := e.seen.Key == "" && e.first == nil && quiet
+		return progress && (e.seen.Deleted || neverSeen)
 	case e.first != nil && e.first.ModRevision == e.last.ModRevision:
 		return progress
 	}

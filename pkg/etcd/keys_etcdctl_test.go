@@ -1,4 +1,4 @@
-package past_test
+package etcd_test
 
 import (
 	"bufio"
@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // A watch through etcdctl ends even if the connection breaks, or hangs, while etcdctl still prints.
@@ -39,7 +39,7 @@ func TestExecWatchEnds(t *testing.T) {
 			ended := make(chan struct{})
 			go func() {
 				defer close(ended)
-				if floor, head, err := (past.Exec{Run: run}).Bounds(t.Context()); floor != 3 || head != 9 || err != nil {
+				if floor, head, err := etcd.Etcdctl(run).Bounds(t.Context()); floor != 3 || head != 9 || err != nil {
 					t.Errorf("from %d to %d, %v", floor, head, err)
 				}
 			}()
@@ -75,7 +75,7 @@ func TestEarlyProgress(t *testing.T) {
 			}
 		}
 	}
-	if got, want := changes(t.Context(), past.Exec{Run: run}, "a", 2, 9), "3  false <nil>\n5  true <nil>\n"; got != want {
+	if got, want := changes(t.Context(), etcd.Etcdctl(run), "a", 2, 9), "3  false <nil>\n5  true <nil>\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

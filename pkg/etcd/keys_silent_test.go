@@ -1,4 +1,4 @@
-package past
+package etcd
 
 import (
 	"context"
@@ -13,14 +13,14 @@ import (
 
 func TestASilentEtcdctlIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		silent := Exec{Run: func(ctx context.Context, _ io.Reader, _ io.Writer, _ ...string) error {
+		silent := Etcdctl(func(ctx context.Context, _ io.Reader, _ io.Writer, _ ...string) error {
 			<-ctx.Done()
 			return ctx.Err()
-		}}
+		})
 		if _, _, err := silent.Bounds(t.Context()); !errors.Is(err, deadline.ErrSilent) || strings.Contains(err.Error(), "not known") {
 			t.Errorf("a read: %v", err)
 		}
-		if err := silent.Remove(t.Context(), KeyValue{Key: "k"}); !errors.Is(err, deadline.ErrSilent) || !strings.Contains(err.Error(), "not known") {
+		if err := silent.Remove(t.Context(), "k", 1); !errors.Is(err, deadline.ErrSilent) || !strings.Contains(err.Error(), "not known") {
 			t.Errorf("a write: %v", err)
 		}
 	})

@@ -1,4 +1,4 @@
-package past_test
+package etcd_test
 
 import (
 	"bufio"
@@ -12,7 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
 // postponing is the etcdctl of an etcd like 3.5.12, which never answers a stream that asked for progress too early.
@@ -39,7 +40,8 @@ func (p *postponing) run(_ context.Context, stdin io.Reader, stdout io.Writer, a
 		case strings.Contains(line, "--rev=2 "):
 			answer = `{"Events":[{"kv":{"key":"YS9i","create_revision":3,"mod_revision":3}},{"type":1,"kv":{"key":"YS9i","mod_revision":5}}]}`
 		case line == "progress":
-			if postponed = postponed || time.Since(began) < p.catchUp; !postponed {
+			postponed = postponed || time.Since(began) < p.catchUp
+			if !postponed {
 				answer = `{"Header":{"revision":9}}`
 			}
 		}
@@ -56,7 +58,7 @@ func TestPostponedProgress(t *testing.T) {
 		for _, key := range []string{"a/b", "a/"} {
 			synctest.Test(t, func(t *testing.T) {
 				server := &postponing{catchUp: catchUp}
-				if got, want := changes(t.Context(), past.Exec{Run: server.run}, key, 2, 9), "3  false <nil>\n5  true <nil>\n"; got != want {
+				if got, want := changes(t.Context(), etcd.Etcdctl(server.run), key, 2, 9), "3  false <nil>\n5  true <nil>\n"; got != want {
 					t.Errorf("%s after %s: got %q, want %q", key, catchUp, got, want)
 				}
 				if started, ended := server.started.Load(), server.ended.Load(); started != watches || ended != watches {
@@ -70,8 +72,11 @@ func TestPostponedProgress(t *testing.T) {
 func TestSilenceEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &postponing{catchUp: time.Hour}
-		if _, err := past.FindDeletion(t.Context(), past.Exec{Run: server.run}, "a/b"); !errors.Is(err, past.ErrSilent) {
-			t.Errorf("got %v, want ErrSilent", err)
+		var last error
+		for _, last = range etcd.ReadChanges(t.Context(), etcd.Etcdctl(server.run), "a/b", 2, 9) {
+		}
+		if !errors.Is(last, etcd.ErrSilent) {
+			t.Errorf("got %v, want ErrSilent", last)
 		}
 	})
 }
@@ -79,7 +84,7 @@ func TestSilenceEnds(t *testing.T) {
 func TestSlowReaderIsNoSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &postponing{}
-		for _, err := range (past.Exec{Run: server.run}).Changes(t.Context(), "a/b", 2, 9) {
+		for _, err := range etcd.ReadChanges(t.Context(), etcd.Etcdctl(server.run), "a/b", 2, 9) {
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -95,9 +100,31 @@ func TestSlowReaderIsNoSilence(t *testing.T) {
 func TestBoundsBeforeTheFirstCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &postponing{catchUp: time.Hour}
-		floor, head, err := past.Exec{Run: server.run}.Bounds(t.Context())
+		floor, head, err := etcd.Etcdctl(server.run).Bounds(t.Context())
 		if floor != 1 || head != 9 || err != nil || server.started.Load() != 0 {
 			t.Errorf("from %d to %d with %d watches, %v", floor, head, server.started.Load(), err)
 		}
 	})
+}
+
+// changes returns a line for each change of a key.
+func changes(ctx context.Context, keys etcd.Keys, key string, from, to int64) (text string) {
+	for c, err := range etcd.ReadChanges(ctx, keys, key, from, to) {
+		text += fmt.Sprintf("%d %s %t %v\n", c.ModRevision, c.Value, c.Deleted, err)
+	}
+	return text
+}
+
+// The changes of one request are too large for one answer.
+func TestChangesInFragments(t *testing.T) {
+	t.Parallel()
+	client := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)
+	const count = 34 // MiB
+	for range count {
+		etcdtest.Put(t, client.Raw(), "/large", strings.Repeat("x", 1<<20))
+	}
+	seen := 0
+	if err := client.AllChanges(t.Context(), 2, count+1, func(etcd.Event) { seen++ }); err != nil || seen != count {
+		t.Errorf("%d changes, want %d: %v", seen, count, err)
+	}
 }

@@ -1,0 +1,146 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// Get implements [Keys].
+func (c *Client) Get(ctx context.Context, r Range) (Batch, error) {
+	most := grpc.MaxCallRecvMsgSize(cmp.Or(r.MaxBytes, math.MaxInt32))
+	answer, err := pb.NewKVClient(c.raw.ActiveConnection()).Range(ctx, r.request(), most)
+	if r.MaxBytes > 0 && status.Code(err) == codes.ResourceExhausted {
+		return Batch{}, fmt.Errorf("%w: %w", ErrLargeAnswer, err)
+	}
+	return batchOf(answer), err
+}
+
+// GetMany implements [Keys].
+func (c *Client) GetMany(ctx context.Context, ranges []Range) ([]Batch, error) {
+	gets := make([]*pb.RequestOp, len(ranges))
+	for i, r := range ranges {
+		gets[i] = &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: r.request()}}
+	}
+	answer, err := pb.NewKVClient(c.raw.ActiveConnection()).Txn(ctx, &pb.TxnRequest{Success: gets}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	if err != nil {
+		return nil, err
+	}
+	batches := make([]Batch, len(ranges))
+	for i, response := range answer.Responses {
+		batches[i] = batchOf(response.GetResponseRange())
+	}
+	return batches, nil
+}
+
+func (r Range) request() *pb.RangeRequest {
+	return &pb.RangeRequest{
+		Key: []byte(r.start()), RangeEnd: []byte(r.End), Revision: r.Revision, Limit: r.Limit, KeysOnly: r.KeysOnly, Serializable: r.Serializable,
+	}
+}
+
+func batchOf(answer *pb.RangeResponse) Batch {
+	batch := Batch{More: answer.GetMore(), Count: answer.GetCount()}
+	for _, kv := range answer.GetKvs() {
+		batch.Records = append(batch.Records, recordOf(kv))
+	}
+	return batch
+}
+
+func recordOf(kv *mvccpb.KeyValue) Record {
+	return Record{string(kv.Key), kv.Value, kv.CreateRevision, kv.ModRevision, kv.Lease}
+}
+
+// pageSize begins with few keys, because a value can have 1.5 MiB. Their size shows how many fit in the next answer.
+func (c *Client) pageSize(last []Record) int64 {
+	const firstKeys, mostKeys, pageBytes = 10, 500, 8 << 20
+	if len(last) == 0 {
+		return firstKeys
+	}
+	bytes := int64(1)
+	for _, record := range last {
+		bytes += int64(len(record.Value))
+	}
+	return min(mostKeys, max(1, int64(len(last))*pageBytes/bytes))
+}
+
+// Bounds implements [Keys].
+func (c *Client) Bounds(ctx context.Context) (floor, head int64, err error) {
+	answer, err := c.raw.Get(ctx, "\x00", clientv3.WithCountOnly())
+	if err != nil {
+		return 0, 0, fmt.Errorf("read etcd's revision: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, longestSilence) // it is read with a watch
+	defer cancel()
+	floor, err = c.CompactRevision(ctx)
+	return max(floor, 1), answer.Header.Revision, err
+}
+
+// CompactRevision implements [Keys]. etcd has no call for that, but returns it when it refuses a watch of compacted
+// history. It needs no quorum.
+func (c *Client) CompactRevision(ctx context.Context) (int64, error) {
+	const key = "compact_rev_key" // works with any key
+	if _, _, err := c.ValueAt(ctx, key, 1); !errors.Is(err, rpctypes.ErrCompacted) {
+		return 0, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for answer := range c.raw.Watch(ctx, key, clientv3.WithRev(1)) {
+		if answer.CompactRevision > 0 {
+			return answer.CompactRevision, nil
+		}
+		if err := answer.Err(); err != nil {
+			return 0, fmt.Errorf("read compact revision: %w", err)
+		}
+	}
+	return 0, fmt.Errorf("read compact revision: %w", errors.Join(ctx.Err(), errors.New("the watch ended")))
+}
+
+// Create implements [Keys].
+func (c *Client) Create(ctx context.Context, kvs []KeyValue) (revision int64, err error) {
+	missing, puts := make([]clientv3.Cmp, len(kvs)), make([]clientv3.Op, len(kvs))
+	for i, kv := range kvs {
+		missing[i] = clientv3.Compare(clientv3.CreateRevision(kv.Key), "=", 0)
+		puts[i] = clientv3.OpPut(kv.Key, string(kv.Value))
+	}
+	answer, err := c.raw.Txn(ctx).If(missing...).Then(puts...).Commit()
+	switch {
+	case errors.Is(err, rpctypes.ErrTooManyOps), errors.Is(err, rpctypes.ErrRequestTooLarge):
+		return 0, fmt.Errorf("write %s: %w: %w", Count(len(kvs), "key"), ErrTooLarge, err)
+	case err != nil:
+		return 0, fmt.Errorf("write %s: %w", Count(len(kvs), "key"), err)
+	case !answer.Succeeded:
+		return 0, nil
+	}
+	return answer.Header.Revision, nil
+}
+
+// Rewrite implements [Keys].
+func (c *Client) Rewrite(ctx context.Context, kv KeyValue, revision int64) error {
+	_, err := c.raw.Txn(ctx).
+		If(clientv3.Compare(clientv3.ModRevision(kv.Key), "=", revision)).
+		Then(clientv3.OpPut(kv.Key, string(kv.Value))).Commit()
+	if err != nil {
+		return fmt.Errorf("write %s again: %w", kv.Key, err)
+	}
+	return nil
+}
+
+// Remove implements [Keys].
+func (c *Client) Remove(ctx context.Context, key string, revision int64) error {
+	unchanged := clientv3.Compare(clientv3.ModRevision(key), "=", revision)
+	if _, err := c.raw.Txn(ctx).If(unchanged).Then(clientv3.OpDelete(key)).Commit(); err != nil {
+		return fmt.Errorf("delete %s: %w", key, err)
+	}
+	return nil
+}
