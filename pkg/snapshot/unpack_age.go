@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"unicode/utf8"
 
 	"filippo.io/age"
 	"filippo.io/age/armor"
@@ -28,7 +27,7 @@ type Identities func() ([]age.Identity, error)
 // inAge searches a stream that is encrypted. If it can't be opened, the search goes on: the snapshot may be beside it.
 func (s *search) inAge(ctx context.Context, r io.Reader, head []byte, name string, depth int) error {
 	if isArmored(head) {
-		return s.in(ctx, armor.NewReader(newTidy(r)), name, depth+1)
+		return s.in(ctx, armor.NewReader(newTidy(input.Decoded(r))), name, depth+1)
 	}
 	identities, err := s.identitiesFor(head)
 	if err != nil {
@@ -65,7 +64,7 @@ func isArmored(head []byte) bool {
 	return bytes.HasPrefix(input.Text(head[:min(len(head), 128)]), []byte(armor.Header))
 }
 
-// tidy reads a text in ASCII without what editors and Windows add: other line ends, blanks around lines, and the bytes of UTF-16.
+// tidy reads a text without what editors and Windows add: other line ends, and blanks around lines.
 type tidy struct {
 	lines *bufio.Scanner
 	rest  []byte // of the current line
@@ -87,7 +86,7 @@ func (t *tidy) Read(p []byte) (int, error) {
 		if !t.lines.Scan() {
 			return 0, cmp.Or(t.lines.Err(), io.EOF)
 		}
-		t.rest = bytes.TrimSpace(slices.DeleteFunc(t.lines.Bytes(), func(b byte) bool { return b == 0 || b >= utf8.RuneSelf }))
+		t.rest = bytes.TrimSpace(t.lines.Bytes())
 		if len(t.rest) > 0 {
 			t.rest = append(slices.Clip(t.rest), '\n')
 		}

@@ -150,7 +150,8 @@ func readWritable(file string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := age.ParseIdentities(bytes.NewReader(bytes.TrimPrefix(content, []byte("\ufeff")))); err != nil {
+	_, err = age.ParseIdentities(input.Decoded(bytes.NewReader(content)))
+	if err != nil || input.CheckText(content) != nil { // a line in UTF-8 can't be added to UTF-16
 		return nil, errors.New("it is not a plain key file of age")
 	}
 	return content, nil

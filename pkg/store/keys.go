@@ -189,6 +189,8 @@ func parseKeyFile(content []byte, passphrase func() (string, error)) (list []age
 	switch {
 	case bytes.HasPrefix(content, []byte("age-encryption.org/")): // not a text
 		text, err = decryptKeyFile(bytes.NewReader(content), passphrase)
+	case input.CheckText(text) != nil:
+		return nil, nil, input.ErrNotText
 	case bytes.HasPrefix(text, []byte(armor.Header)):
 		text, err = decryptKeyFile(armor.NewReader(bytes.NewReader(text)), passphrase)
 	case bytes.Contains(text, []byte("PRIVATE KEY-----")):

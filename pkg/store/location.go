@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 const (
@@ -187,7 +189,7 @@ func (l *Location) findServer(u *url.URL, options url.Values) error {
 
 // unquote removes what files of variables and copied text leave around a value: white space, a byte order mark, quotes.
 func unquote(text string) string {
-	text = strings.TrimFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' || r == '\u200b' })
+	text = strings.TrimFunc(string(input.Text([]byte(text))), func(r rune) bool { return unicode.IsSpace(r) || r == '\u200b' })
 	for _, pair := range [][2]string{{`"`, `"`}, {`'`, `'`}, {"`", "`"}, {"“", "”"}, {"‘", "’"}} {
 		if rest, ok := strings.CutPrefix(text, pair[0]); ok && strings.HasSuffix(rest, pair[1]) {
 			return unquote(strings.TrimSuffix(rest, pair[1]))
