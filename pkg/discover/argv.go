@@ -28,9 +28,6 @@ var wrappers = []string{
 // shells are programs that run the script after -c.
 var shells = []string{"sh", "bash", "ash", "dash"}
 
-// keywords are words of the shell that may precede a command.
-var keywords = []string{"if", "then", "else", "elif", "while", "until", "do", "{", "}", "(", ")", "!"}
-
 var (
 	assignment = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
 	number     = regexp.MustCompile(`^[0-9][0-9,.:-]*[smh]?$`)
@@ -70,7 +67,7 @@ func findInvocation(argv []string, program string) (invocation, bool) {
 func commandIndex(words []string) int {
 	for i := 0; i < len(words); i++ {
 		switch word := words[i]; {
-		case assignment.MatchString(word), slices.Contains(keywords, word):
+		case assignment.MatchString(word):
 		case slices.Contains(wrappers, path.Base(word)):
 			for i+1 < len(words) && isWrapperOption(words[i+1]) {
 				i++

@@ -1,180 +1,83 @@
 package discover
 
-import "strings"
+import (
+	"regexp"
+	"strings"
 
-// splitScript splits a shell script into simple commands, each a list of words. It removes quotes, line
-// continuations, comments and redirections, and doesn't expand substitutions ($X, ${X}, $(…)). It doesn't
-// know the whole syntax: it returns control structures as words, and here-documents as commands.
-func splitScript(script string) [][]string {
-	l := &scriptLexer{rest: script}
-	for l.rest != "" {
-		l.step()
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// maxScript is the longest argument that Linux passes to a program (MAX_ARG_STRLEN). It also limits how deep the parser
+// descends into the script of any pod.
+const maxScript = 128 << 10
+
+// splitScript returns the simple commands of a shell script, each a list of words. It removes quotes and redirections,
+// and leaves substitutions ($X, ${X}, $(…)) as they are written. Like a shell, it stops at an error of syntax.
+func splitScript(script string) (commands [][]string) {
+	if len(script) > maxScript {
+		return nil
 	}
-	l.endCommand()
-	return l.commands
+	source := scriptSource(script)
+	for statement, err := range syntax.NewParser().StmtsSeq(strings.NewReader(script)) {
+		if err != nil {
+			continue // nothing follows but the same error, for which the iterator would panic after a break
+		}
+		syntax.Walk(statement, func(node syntax.Node) bool {
+			switch node := node.(type) {
+			case *syntax.CallExpr:
+				words := source.assignments(node.Assigns)
+				for _, word := range node.Args {
+					words = append(words, source.unquote(word.Parts))
+				}
+				commands = append(commands, words)
+			case *syntax.DeclClause: // export and the like
+				commands = append(commands, append([]string{node.Variant.Value}, source.assignments(node.Args)...))
+			case *syntax.Word:
+				return false // the commands in a substitution only make a value
+			}
+			return true
+		})
+	}
+	return commands
 }
 
-type scriptLexer struct {
-	rest     string
-	commands [][]string
-	words    []string
-	word     strings.Builder
-	inWord   bool
-	redirect bool // the next word is a file name, not an argument
+// scriptSource is the text of a parsed script.
+type scriptSource string
+
+// textOf returns a node as it is written.
+func (s scriptSource) textOf(node syntax.Node) string {
+	end := min(int(node.End().Offset()), len(s))
+	return string(s[min(int(node.Pos().Offset()), end):end])
 }
 
-// step consumes at least one byte of rest.
-func (l *scriptLexer) step() {
-	switch c := l.rest[0]; c {
-	case ' ', '\t', '\r':
-		l.endWord()
-		l.rest = l.rest[1:]
-	case '\n', ';', '&', '|':
-		l.endCommand()
-		l.rest = l.rest[1:]
-	case '<', '>':
-		l.startRedirect()
-	case '#':
-		l.comment()
-	case '\\':
-		l.escape()
-	case '\'':
-		l.singleQuoted()
-	case '"':
-		l.doubleQuoted()
-	case '$', '`':
-		l.take(substitutionLength(l.rest))
-	case '(', ')':
-		l.endWord()
-		l.rest = l.rest[1:]
-	default:
-		l.take(1)
-	}
-}
-
-// take moves n bytes from rest to the current word.
-func (l *scriptLexer) take(n int) {
-	l.word.WriteString(l.rest[:n])
-	l.rest = l.rest[n:]
-	l.inWord = true
-}
-
-func (l *scriptLexer) endWord() {
-	if !l.inWord {
-		return
-	}
-	if !l.redirect {
-		l.words = append(l.words, l.word.String())
-	}
-	l.redirect, l.inWord = false, false
-	l.word.Reset()
-}
-
-func (l *scriptLexer) endCommand() {
-	l.endWord()
-	if len(l.words) > 0 {
-		l.commands = append(l.commands, l.words)
-	}
-	l.words, l.redirect = nil, false
-}
-
-// startRedirect skips the operator with its file descriptor ("2>", ">>", "2>&1").
-func (l *scriptLexer) startRedirect() {
-	if l.inWord && strings.Trim(l.word.String(), "0123456789") == "" {
-		l.word.Reset()
-		l.inWord = false
-	}
-	l.endWord()
-	l.rest = strings.TrimLeft(l.rest, "<>&")
-	l.redirect = true
-}
-
-func (l *scriptLexer) comment() {
-	if l.inWord {
-		l.take(1)
-		return
-	}
-	end := strings.IndexByte(l.rest, '\n')
-	if end < 0 {
-		end = len(l.rest)
-	}
-	l.rest = l.rest[end:]
-}
-
-func (l *scriptLexer) escape() {
-	for _, end := range []string{"\\\n", "\\\r\n"} {
-		if rest, ok := strings.CutPrefix(l.rest, end); ok {
-			l.rest = rest
-			return
+// assignments returns each assignment as one word.
+func (s scriptSource) assignments(all []*syntax.Assign) (words []string) {
+	for _, a := range all {
+		if a.Name == nil || a.Value == nil || a.Append {
+			words = append(words, s.textOf(a))
+		} else {
+			words = append(words, a.Name.Value+"="+s.unquote(a.Value.Parts))
 		}
 	}
-	l.rest = l.rest[1:]
-	if l.rest != "" {
-		l.take(1)
-	}
+	return words
 }
 
-func (l *scriptLexer) singleQuoted() {
-	body, rest, _ := strings.Cut(l.rest[1:], "'")
-	l.word.WriteString(body)
-	l.rest, l.inWord = rest, true
-}
+var backslashed = regexp.MustCompile(`\\(.)`)
 
-func (l *scriptLexer) doubleQuoted() {
-	l.rest, l.inWord = l.rest[1:], true
-	for l.rest != "" {
-		switch c := l.rest[0]; c {
-		case '"':
-			l.rest = l.rest[1:]
-			return
-		case '\\':
-			l.escape()
-		case '$', '`':
-			l.take(substitutionLength(l.rest))
+// unquote joins the parts of a word without their quotes and backslashes.
+func (s scriptSource) unquote(parts []syntax.WordPart) string {
+	var word strings.Builder
+	for _, part := range parts {
+		switch part := part.(type) {
+		case *syntax.Lit:
+			word.WriteString(backslashed.ReplaceAllString(part.Value, "$1"))
+		case *syntax.SglQuoted:
+			word.WriteString(part.Value)
+		case *syntax.DblQuoted:
+			word.WriteString(s.unquote(part.Parts))
 		default:
-			l.take(1)
+			word.WriteString(s.textOf(part))
 		}
 	}
-}
-
-// substitutionLength returns the length of the substitution at the beginning of s, which starts with "$" or
-// "`". It includes nested substitutions and quotes.
-func substitutionLength(s string) int {
-	switch {
-	case s[0] == '`':
-		if end := strings.IndexByte(s[1:], '`'); end >= 0 {
-			return end + 2
-		}
-		return len(s)
-	case strings.HasPrefix(s, "$("):
-		return closing(s, 1, '(', ')')
-	case strings.HasPrefix(s, "${"):
-		return closing(s, 1, '{', '}')
-	}
-	return 1
-}
-
-// closing returns the length of s up to and including the bracket that closes the one at start. If there is
-// none, it returns the length of s.
-func closing(s string, start int, opener, closer byte) int {
-	depth, quote := 0, byte(0)
-	for i := start; i < len(s); i++ {
-		switch c := s[i]; {
-		case c == '\\':
-			i++
-		case quote != 0:
-			if c == quote {
-				quote = 0
-			}
-		case c == '\'' || c == '"':
-			quote = c
-		case c == opener:
-			depth++
-		case c == closer:
-			if depth--; depth == 0 {
-				return i + 1
-			}
-		}
-	}
-	return len(s)
+	return word.String()
 }

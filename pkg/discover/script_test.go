@@ -3,6 +3,7 @@ package discover
 import (
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -26,7 +27,13 @@ func TestSplitScript(t *testing.T) {
 		{"substitution in quotes", `[ -n "$(ss '( sport = 2379 )')" ]`, [][]string{{"[", "-n", "$(ss '( sport = 2379 )')", "]"}}},
 		{"backticks", "a `b c`", [][]string{{"a", "`b c`"}}},
 		{"subshell", "(a; b)", [][]string{{"a"}, {"b"}}},
-		{"unclosed", `a "b`, [][]string{{"a", "b"}}},
+		{"control structures", "if a; then b; fi; while ! c; do { d; }; done", [][]string{{"a"}, {"b"}, {"c"}, {"d"}}},
+		{"case", "case $A in etcd) b;; esac", [][]string{{"b"}}},
+		{"here-document", "a <<E\netcd --b\nE\nc", [][]string{{"a"}, {"c"}}},
+		{"export", `export A="b c" D`, [][]string{{"export", "A=b c", "D"}}},
+		{"CRLF", "a \\\r\n $(b)\r\nc ${D}\r\n", [][]string{{"a", "$(b)"}, {"c", "${D}"}}},
+		{"unclosed", "a\nb \"c", [][]string{{"a"}}},
+		{"too long to run", strings.Repeat("(", maxScript+1), nil},
 		{"nothing", " \n#x", nil},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -55,7 +62,8 @@ func FuzzSplitScript(f *testing.F) {
 		}
 		// Any text in quotes is a single word.
 		quoted := "'" + strings.ReplaceAll(script, "'", `'\''`) + "'"
-		if diff := cmp.Diff([][]string{{script}}, splitScript(quoted)); diff != "" {
+		isText := utf8.ValidString(script) && !strings.ContainsAny(script, "\x00\r") && len(quoted) <= maxScript
+		if diff := cmp.Diff([][]string{{script}}, splitScript(quoted)); isText && diff != "" {
 			t.Fatalf("quoted (-want +got):\n%s", diff)
 		}
 		findInvocation([]string{"sh", "-c", script}, "etcd")
