@@ -96,8 +96,8 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 		says    string
 	}{
 		"gzip":                {content: packed},
-		"gzip after a banner": {content: slices.Concat(log, log, packed)},
-		"zip after a banner":  {content: slices.Concat(log, p.zip(whole))},
+		"gzip after a banner": {slices.Concat(log, log, packed), cli.ExitError, "banner"},
+		"zip after a banner":  {slices.Concat(log, p.zip(whole)), cli.ExitError, "banner"},
 		"tar after a banner":  {content: slices.Concat(log, p.tar(whole))},
 		"padded gzip":         {content: slices.Concat(packed, make([]byte, 100))},
 		"gzip and a line end": {content: slices.Concat(packed, []byte("\n"))},
@@ -107,7 +107,7 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 		"xz":                  {content: p.through(whole, func(w io.Writer) (io.WriteCloser, error) { return xz.NewWriter(w) })},
 		"zlib":                {content: p.through(whole, func(w io.Writer) (io.WriteCloser, error) { return zlib.NewWriter(w), nil })},
 		"lzw":                 {content: p.through(whole, func(w io.Writer) (io.WriteCloser, error) { return lzw.NewWriter(w, lzw.LSB, 8), nil })},
-		"gzip after a prompt": {content: slices.Concat(log, []byte("Password: "), packed)},
+		"gzip after a prompt": {slices.Concat([]byte("Password: "), packed), cli.ExitError, "banner"},
 		"encrypted":           {[]byte("Salted__\x01\x02"), cli.ExitError, "decrypt it first"},
 		"zip with a state":    {content: p.zip(log, whole)},
 		"tar.gz with a tar":   {content: p.gzip(p.tar(p.gzip(p.tar(log)), packed, nil))},

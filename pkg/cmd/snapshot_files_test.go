@@ -245,7 +245,7 @@ func TestEveryCommandReadsEncryptedSnapshots(t *testing.T) {
 		"armored":              {content: armored},
 		"armored and pasted":   {content: bytes.ReplaceAll(armored, []byte("\n"), []byte("  \r"))},
 		"armored in UTF-16":    {content: slices.Concat([]byte("\xff\xfe"), bytes.Join(bytes.Split(armored, nil), []byte{0}), []byte{0})},
-		"after a banner":       {content: slices.Concat([]byte("Welcome\n"), sealed)},
+		"after a banner":       {slices.Concat([]byte("Welcome\n"), sealed), cli.ExitError},
 		"beside another's":     {content: p.tar(encrypt([]byte("notes"), stranger.Recipient()), []byte(plain))},
 		"with a passphrase":    {encrypt([]byte(plain), passphrase), cli.ExitError},
 		"changed":              {changed, cli.ExitDamaged},

@@ -185,7 +185,7 @@ func notSnapshot(r io.ReaderAt, size int64) error {
 	if size == 0 {
 		return fmt.Errorf("%w: it is empty", ErrNotSnapshot)
 	}
-	head := make([]byte, min(size, 512))
+	head := make([]byte, min(size, 64<<10))
 	if _, err := r.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
@@ -197,8 +197,11 @@ func notSnapshot(r io.ReaderAt, size int64) error {
 			return fmt.Errorf("%w: it is %s", ErrNotSnapshot, m.kind)
 		}
 	}
-	if isText(head) {
+	switch {
+	case isText(head):
 		return fmt.Errorf("%w: it is text", ErrNotSnapshot)
+	case isText(head[:min(len(head), 12)]) && bytes.IndexByte(head, 0) >= 0:
+		return fmt.Errorf("%w: it begins with text, such as a login's banner, before its binary data: remove that text", ErrNotSnapshot)
 	}
 	return fmt.Errorf("%w: it does not start like one", ErrNotSnapshot)
 }

@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"archive/tar"
-	"archive/zip"
 	"bytes"
 	"cmp"
 	"context"
@@ -55,6 +54,8 @@ type UnpackOptions struct {
 	Stdin io.Reader // is read for the path "-"
 	// Scratch returns a new temporary file with room for size bytes.
 	Scratch func(size int64) (*durable.Scratch, error)
+	// CheckRoom returns an error unless there is room for size more bytes of temporary files.
+	CheckRoom func(size int64) error
 	// Identities may be nil.
 	Identities Identities
 	// OnUnread is called if a file goes on for so long after its snapshot that the rest is not searched. It may be nil.
@@ -75,7 +76,7 @@ func Unpack(ctx context.Context, path string, o UnpackOptions) (Unpacked, error)
 	s := &search{UnpackOptions: o}
 	head, _ := io.ReadAll(io.NewSectionReader(file, 0, HeadSize)) // a read that fails here fails again later
 	switch f := formatOf(head); {
-	case f == plain && afterText(head) == 0:
+	case f == plain:
 		return file, nil
 	case f == zipped:
 		err = s.inZip(ctx, file, 0)
@@ -204,7 +205,6 @@ func (s *search) in(ctx context.Context, r io.Reader, name string, depth int) er
 	if depth == 0 {
 		s.head = head
 	}
-	head = head[afterText(head):]
 	r = io.MultiReader(bytes.NewReader(head), r)
 	switch f := formatOf(head); f {
 	case plain:
@@ -278,30 +278,6 @@ func (s *search) inTar(ctx context.Context, r io.Reader, depth int) error {
 			return err
 		}
 	}
-}
-
-func (s *search) inZip(ctx context.Context, data Unpacked, depth int) error {
-	files, err := zip.NewReader(data, data.Size())
-	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
-		return unpackDamaged(err)
-	}
-	for _, file := range files.File {
-		if file.Flags&zipHasPassword != 0 {
-			return errZipPassword
-		}
-		r, err := file.Open()
-		if errors.Is(err, zip.ErrAlgorithm) {
-			return errZipMethod
-		}
-		if err != nil {
-			return unpackDamaged(err)
-		}
-		if err := errors.Join(s.skip(s.in(ctx, r, file.Name, depth+1)), r.Close()); err != nil {
-			return err
-		}
-	}
-	s.instead = errNone
-	return nil
 }
 
 // layer limits a stream, and explains its errors.

@@ -8,7 +8,6 @@ import (
 	"compress/zlib"
 	"errors"
 	"io"
-	"unicode/utf8"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
@@ -73,32 +72,6 @@ func isLZW(head []byte) bool {
 	start := make([]byte, 20)
 	_, err := io.ReadFull(lzw.NewReader(bytes.NewReader(head), lzw.LSB, 8), start)
 	return err == nil && string(start[16:]) == "\xed\xda\x0c\xed"
-}
-
-// maxPrompt is how far a compressed file is looked for after text without a line end, such as "Password: ".
-const maxPrompt = 4096
-
-// afterText returns where a packed file begins after lines of text, such as a login's banner. Without either, it is 0.
-func afterText(head []byte) int {
-	if formatOf(head) != plain {
-		return 0
-	}
-	at := 0
-	for line := range bytes.Lines(head) {
-		if f := formatOf(head[at:]); f != plain && f != zlibbed && (f != tarred || bytes.IndexByte(line, 0) >= 0) { // zlib's mark is too short
-			return at
-		}
-		if bytes.IndexByte(line, 0) >= 0 {
-			break
-		}
-		at += len(line)
-	}
-	for at := 0; at < min(len(head), maxPrompt) && head[at] != 0 && head[at] < utf8.RuneSelf; at++ {
-		if f := formatOf(head[at+1:]); f != plain && f != zlibbed && f != tarred {
-			return at + 1
-		}
-	}
-	return 0
 }
 
 // decompress returns the content of a stream in one of the formats that only compress.

@@ -58,7 +58,6 @@ func TestUnknownFilterIsNoDamage(t *testing.T) {
 func takeSnapshot(t *testing.T) []byte {
 	t.Helper()
 	c := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
-	etcdtest.Put(t, c.Open(0).Raw(), "marks", zipDescriptorMark+zipListMark+zipFileMark+zipDescriptorMark)
 	stream, err := c.Open(0).Snapshot(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -96,6 +95,10 @@ func zipOf(t *testing.T, method uint16, sizes bool, files ...[]byte) []byte {
 	return out.Bytes()
 }
 
+const testDisk = 8 * zipStep
+
+var errNoRoom = errors.New("no room")
+
 // fetchAll returns the snapshot that write writes, and how many bytes went to the disk.
 func fetchAll(t *testing.T, write func(io.Writer) error) (content []byte, stored int64, err error) {
 	var files []*durable.Scratch
@@ -104,6 +107,12 @@ func fetchAll(t *testing.T, write func(io.Writer) error) (content []byte, stored
 			file, err := durable.NewScratch(t.TempDir())
 			files = append(files, file)
 			return file, err
+		},
+		CheckRoom: func(size int64) error {
+			if files[0].Size()+size >= testDisk {
+				return errNoRoom
+			}
+			return nil
 		},
 	})
 	for _, file := range files {
@@ -163,11 +172,13 @@ func TestEndlessStreamEnds(t *testing.T) {
 		layer layer
 		start []byte
 		most  int64 // on the disk, besides the snapshot
+		want  error
 	}{
-		"after a zip":               {plain, zipOf(t, zip.Deflate, false, whole), 0},
-		"after a zip in gzip":       {inGzip, zipOf(t, zip.Deflate, false, whole), 0},
-		"in the next file of a tar": {plain, tarred.Bytes(), 0},
-		"in a zip":                  {inZip, whole, maxAfter},
+		"after a zip":               {plain, zipOf(t, zip.Deflate, false, whole), testDisk / 2, errNoRoom},
+		"after a zip in gzip":       {inGzip, zipOf(t, zip.Deflate, false, whole), testDisk / 2, errNoRoom},
+		"in the next file of a tar": {plain, tarred.Bytes(), 0, nil},
+		"in a zip":                  {inZip, whole, testDisk / 2, errNoRoom},
+		"in gzip":                   {inGzip, whole, maxAfter, ErrTooLarge},
 	} {
 		_, stored, err := fetchAll(t, func(w io.Writer) error {
 			w, err := form.layer(w)
@@ -176,7 +187,7 @@ func TestEndlessStreamEnds(t *testing.T) {
 			}
 			return err
 		})
-		if stored > int64(len(whole))+form.most || errors.Is(err, ErrTooLarge) != (form.most > 0) || form.most == 0 && err != nil {
+		if stored > int64(len(whole))+form.most || !errors.Is(err, form.want) {
 			t.Errorf("%s: %d bytes were stored, %v", name, stored, err)
 		}
 	}

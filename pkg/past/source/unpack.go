@@ -27,19 +27,25 @@ func (f file) unpack(ctx context.Context, dir string) (*unpacked, error) {
 	if info, err := os.Stat(f.path); f.path == "-" || err == nil && info.Mode()&fs.ModeNamedPipe != 0 {
 		f.notice("reading the snapshot from a pipe, until that ends")
 	}
-	data, err := f.read(ctx, snapshot.UnpackOptions{Stdin: f.Stdin, Identities: f.Identities, Scratch: func(size int64) (_ *durable.Scratch, err error) {
-		if dir == "" {
-			if dir, err = ScratchDir(f.Scratch); err != nil {
+	checkRoom := func(size int64) error { return restore.CheckRoom("the unpacked snapshot", size, dir) }
+	data, err := f.read(ctx, snapshot.UnpackOptions{
+		Stdin: f.Stdin, Identities: f.Identities, CheckRoom: checkRoom,
+		Scratch: func(size int64) (_ *durable.Scratch, err error) {
+			if dir == "" {
+				dir, err = ScratchDir(f.Scratch)
+			}
+			if err != nil {
 				return nil, err
 			}
-		}
-		if err := restore.CheckRoom("the unpacked snapshot", size, dir); err != nil {
-			return nil, err
-		}
-		return durable.NewScratch(dir)
-	}, OnUnread: func() {
-		f.warn(warning.Advisory("%s goes on for very long after its first snapshot, and the rest is not read", f.path))
-	}})
+			if err := checkRoom(size); err != nil {
+				return nil, err
+			}
+			return durable.NewScratch(dir)
+		},
+		OnUnread: func() {
+			f.warn(warning.Advisory("%s goes on for very long after its first snapshot, and the rest is not read", f.path))
+		},
+	})
 	if err != nil {
 		return nil, f.failed(err)
 	}
