@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
+	"github.com/mikelolasagasti/xz"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 )
@@ -308,6 +309,8 @@ func (l *layer) Read(p []byte) (int, error) {
 
 var errWindow = fmt.Errorf("%w: it needs more than 512 MiB of memory to unpack: unpack it first, with zstd -d --long=31", ErrNotSnapshot)
 
+var errDictionary = fmt.Errorf("%w: it needs more than 512 MiB of memory to unpack: unpack it first, with xz -d", ErrNotSnapshot)
+
 var errFilter = fmt.Errorf("%w: it is compressed with an unusual filter of xz: unpack it first, with xz -d", ErrNotSnapshot)
 
 // unpackDamaged returns the error of a decoder as ErrDamaged, unless it came from what the decoder reads.
@@ -315,7 +318,10 @@ func unpackDamaged(err error) error {
 	if errors.Is(err, zstd.ErrWindowSizeExceeded) {
 		return errWindow
 	}
-	if err.Error() == "xz: unsupported filter count" { // it has no sentinel
+	if errors.Is(err, xz.ErrMemlimit) {
+		return errDictionary
+	}
+	if errors.Is(err, xz.ErrOptions) {
 		return errFilter
 	}
 	if errors.As(err, new(*fs.PathError)) || errors.Is(err, ErrDamaged) || errors.Is(err, ErrTooLarge) || errors.Is(err, ErrNotSnapshot) ||

@@ -10,7 +10,7 @@ import (
 	"io"
 
 	"github.com/klauspost/compress/zstd"
-	"github.com/ulikunitz/xz"
+	"github.com/mikelolasagasti/xz"
 )
 
 type format int
@@ -74,6 +74,9 @@ func isLZW(head []byte) bool {
 	return err == nil && string(start[16:]) == "\xed\xda\x0c\xed"
 }
 
+// maxWindow limits the memory that a compressed file may ask for.
+const maxWindow = 512 << 20
+
 // decompress returns the content of a stream in one of the formats that only compress.
 func decompress(f format, r io.Reader) (io.ReadCloser, error) {
 	switch f {
@@ -85,13 +88,13 @@ func decompress(f format, r io.Reader) (io.ReadCloser, error) {
 	case lzwPacked:
 		return lzw.NewReader(r, lzw.LSB, 8), nil
 	case zstandard:
-		inner, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true))
+		inner, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow))
 		if err != nil {
 			return nil, err
 		}
 		return untilStray{inner.IOReadCloser()}, nil
 	case xzipped:
-		inner, err := xz.NewReader(r)
+		inner, err := xz.NewReader(r, maxWindow)
 		return io.NopCloser(inner), err
 	default:
 		return io.NopCloser(bzip2.NewReader(r)), nil

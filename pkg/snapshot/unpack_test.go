@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"io"
@@ -46,12 +47,24 @@ func TestBzip2(t *testing.T) {
 	}
 }
 
-// This is the output of: echo text | xz --x86 --lzma2=dict=4k --check=none.
-func TestUnknownFilterIsNoDamage(t *testing.T) {
-	const packed = "\xfd\x37\x7a\x58\x5a\x00\x00\x00\xff\x12\xd9\x41\x02\x01\x04\x00\x21\x01\x00\x00\xda\x33\xad\x03\x01\x00\x04\x74\x65\x78\x74\x0a\x00\x00\x00\x00\x00\x01\x15\x05\xb0\xa7\x59\x67\x06\x72\x9e\x7a\x01\x00\x00\x00\x00\x00\x59\x5a"
-	if _, err := Unpack(t.Context(), "-", UnpackOptions{Stdin: strings.NewReader(packed)}); !errors.Is(err, errFilter) || strings.Contains(err.Error(),
-		"damaged") {
-		t.Errorf("got %v", err)
+func TestUnusualXZIsNoDamage(t *testing.T) {
+	// This is the output of: echo text | xz --x86 --lzma2=dict=4k --check=none.
+	const packed = "\xfd\x37\x7a\x58\x5a\x00\x00\x00\xff\x12\xd9\x41\x02\x01\x04\x00\x21\x01\x00\x00\xda\x33\xad\x03\x01\x00\x04\x74" +
+		"\x65\x78\x74\x0a\x00\x00\x00\x00\x00\x01\x15\x05\xb0\xa7\x59\x67\x06\x72\x9e\x7a\x01\x00\x00\x00\x00\x00\x59\x5a"
+	for name, test := range map[string]struct {
+		at    int // in the block's header
+		value byte
+		want  error
+	}{
+		"the filter for RISC-V": {14, 0x0b, errFilter},
+		"a dictionary of 4 GiB": {18, 40, errDictionary},
+	} {
+		changed := []byte(packed)
+		changed[test.at] = test.value
+		binary.LittleEndian.PutUint32(changed[20:], crc32.ChecksumIEEE(changed[12:20]))
+		if _, err := Unpack(t.Context(), "-", UnpackOptions{Stdin: bytes.NewReader(changed)}); !errors.Is(err, test.want) {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }
 
