@@ -3,9 +3,10 @@ package input
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/dustin/go-humanize"
 )
 
 // ParseShare reads "90%" or "0.9".
@@ -21,24 +22,18 @@ func ParseShare(text string) (float64, error) {
 	return share, nil
 }
 
-var sizeForm = regexp.MustCompile(`^(.*?)\s*(?:([kmgt])(i?))?b?$`)
-
-// ParseBytes reads "1GiB", "500MB", "2gi" or "4096". Case doesn't matter. A unit with i counts in powers of 1024.
+// ParseBytes reads "1GiB", "500MB", "2gi", "4096" or "8e9". Case doesn't matter. A unit with i counts in powers of 1024,
+// and the others in powers of 1000.
 func ParseBytes(text string) (int64, error) {
-	if parts := sizeForm.FindStringSubmatch(strings.ToLower(string(Unquote([]byte(text))))); parts != nil {
-		value, err := strconv.ParseFloat(parts[1], 64)
-		base := 1000.0
-		if parts[3] != "" {
-			base = 1024
-		}
-		if parts[2] != "" {
-			value *= math.Pow(base, float64(1+strings.Index("kmgt", parts[2])))
-		}
-		if err == nil && value >= 0 && value < math.MaxInt64 {
-			return int64(value), nil
-		}
+	plain := string(Unquote([]byte(text)))
+	if number, err := strconv.ParseFloat(plain, 64); err == nil { // Helm writes large numbers with an exponent
+		plain = strconv.FormatFloat(number, 'f', -1, 64)
 	}
-	return 0, fmt.Errorf("%q is not a size such as 1GiB", text)
+	size, err := humanize.ParseBytes(plain)
+	if err != nil || size > math.MaxInt64 || strings.Contains(plain, ",") { // humanize would read 1,5G as 15G
+		return 0, fmt.Errorf("%q is not a size such as 1GiB", text)
+	}
+	return int64(size), nil
 }
 
 // ParseSpeed is [ParseBytes] for bytes in a second, which may end with "/s".
