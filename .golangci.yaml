@@ -249,6 +249,7 @@ linters:
           allow:
             - $gostd
             - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/deadline$ # for the words of durations
         only-groups-that-are-asked: # the whole clientset is 9 MB of the binary
           files: ["**/pkg/**", "!$test", "!**/test/**"]
           deny:

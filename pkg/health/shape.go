@@ -8,6 +8,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -246,7 +247,7 @@ func judgeLearner(f *Facts, m Member, limits Limits, o *outcome) {
 	age := "its uptime is unknown"
 	running := f.running(m)
 	if running.Known() {
-		age = "it runs for " + inWords(running.Value)
+		age = "it runs for " + deadline.Age.Format(running.Value)
 	}
 	text := fmt.Sprintf("%s is a learner: %s, %s", m.Name(), age, where)
 	if !running.Known() || running.Value < limits.seconds("learner-age") {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -19,16 +20,17 @@ func (f *Facts) judgeSnapshots(other bool, limits Limits, o *outcome) (counted b
 		return true
 	case len(set.Snapshots) == 0:
 		if set.Every > 0 && !other {
-			o.shows("%s takes a snapshot every %s, and has none yet", set.Maker(), inWords(set.Every))
+			o.shows("%s takes a snapshot every %s, and has none yet", set.Maker(), deadline.Age.Format(set.Every))
 		}
 		return false
 	}
 	newest := set.Snapshots[0]
 	v, due := limits.timely().Judge(store.Backup{Newest: newest.Time, Every: set.Every}, f.At), "none is scheduled"
 	if set.Every > 0 {
-		due = "one is due every " + inWords(set.Every)
+		due = "one is due every " + deadline.Age.Format(set.Every)
 	}
-	text := fmt.Sprintf("%s took its newest snapshot %s ago, and %s; it is %s, not encrypted", set.Maker(), inWords(max(v.Age, 0)), due, set.Where())
+	text := fmt.Sprintf("%s took its newest snapshot %s ago, and %s; it is %s, not encrypted",
+		set.Maker(), deadline.Age.Format(max(v.Age, 0)), due, set.Where())
 	switch {
 	case other:
 		o.shows("%s", text)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -68,7 +69,7 @@ func (f *Facts) judgeArchive(archive Archive, limits Limits, o *outcome) {
 	v, place := rules.Judge(store.Backup{Newest: archive.LastCapture, Every: archive.Every}, f.At), command.Quote(archive.Location)
 	due := ""
 	if v.Every > 0 {
-		due = ", and one is due every " + inWords(v.Every)
+		due = ", and one is due every " + deadline.Age.Format(v.Every)
 	}
 	switch {
 	case v.State == store.BackupMissing:
@@ -79,9 +80,9 @@ func (f *Facts) judgeArchive(archive Archive, limits Limits, o *outcome) {
 			place, archive.LastCapture.UTC().Format(time.RFC3339))
 		o.fix("set the clocks of this machine and of the one that writes the archive: timedatectl set-ntp true")
 	case archive.Files:
-		o.say(levelOf(v), "the newest snapshot in %s is from %s ago%s", place, inWords(v.Age), due)
+		o.say(levelOf(v), "the newest snapshot in %s is from %s ago%s", place, deadline.Age.Format(v.Age), due)
 	default:
-		o.say(levelOf(v), "the newest change in archive %s is from %s ago%s", place, inWords(v.Age), due)
+		o.say(levelOf(v), "the newest change in archive %s is from %s ago%s", place, deadline.Age.Format(v.Age), due)
 		if v.State == store.BackupLate {
 			o.fix("its backup has stopped; start it again: %s; KEY is the public key (age1…) that it used before", followChanges)
 		}
@@ -100,7 +101,7 @@ func judgeReadBack(archive Archive, at time.Time, o *outcome) {
 		o.info("archive %s was never read back", command.Quote(archive.Location))
 		o.fixSummary("check that it can be restored: %s", verify)
 	default:
-		o.shows("read back %s ago", inWords(at.Sub(archive.LastVerify)))
+		o.shows("read back %s ago", deadline.Age.Format(at.Sub(archive.LastVerify)))
 	}
 }
 
@@ -169,9 +170,9 @@ func judgeJob(job BackupJob, at time.Time, limits Limits, o *outcome) {
 		o.fix("set the clocks of this machine and of the control plane nodes: timedatectl set-ntp true")
 		return
 	case job.Every == 0:
-		o.say(levelOf(v), "%s succeeded %s ago, and how often it is due is not known", name, inWords(v.Age))
+		o.say(levelOf(v), "%s succeeded %s ago, and how often it is due is not known", name, deadline.Age.Format(v.Age))
 	default:
-		o.say(levelOf(v), "%s last succeeded %s ago, and is due every %s", name, inWords(v.Age), inWords(job.Every))
+		o.say(levelOf(v), "%s last succeeded %s ago, and is due every %s", name, deadline.Age.Format(v.Age), deadline.Age.Format(job.Every))
 	}
 	fixJob(job, o)
 }
@@ -184,14 +185,6 @@ func fixJob(job BackupJob, o *outcome) {
 		o.fixSummary("take a backup now: %s; to see why the job failed: kubectl describe %s %s -n %s",
 			backupNow, command.Quote(strings.ToLower(job.Kind)), command.Quote(job.Name), command.Quote(job.Namespace))
 	}
-}
-
-// inWords formats d without unnecessary precision.
-func inWords(d time.Duration) string {
-	if d >= time.Hour {
-		return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
-	}
-	return max(d.Round(time.Second), time.Second).String()
 }
 
 func judgePods(f *Facts, limits Limits, o *outcome) {
@@ -236,7 +229,7 @@ func judgeEnd(m Member, at time.Time, window time.Duration, o *outcome) {
 		return
 	}
 	const text = "%s ended %s ago: %s; %s in all"
-	ago, reason, total := inWords(at.Sub(pod.LastEnd)), cmp.Or(pod.LastReason, "no reason given"), etcd.Count(int(pod.Restarts), "restart")
+	ago, reason, total := deadline.Age.Format(at.Sub(pod.LastEnd)), cmp.Or(pod.LastReason, "no reason given"), etcd.Count(int(pod.Restarts), "restart")
 	isOOM := pod.LastReason == "OOMKilled"
 	switch {
 	case at.Sub(pod.LastEnd) < window:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -188,11 +189,12 @@ func (p *planner) margin() {
 	switch {
 	case p.options.Force || voters > 2:
 	case isFull(p.facts.Overview): // it takes no writes anyway
-		p.warn("etcd doesn't answer reads either for about %s, because it has only %s", humanPause(p.longest()), etcd.Count(voters, "voter"))
+		p.warn("etcd doesn't answer reads either for about %s, because it has only %s", deadline.Estimate.Format(p.longest()), etcd.Count(voters, "voter"))
 	case voters == 1:
-		p.refuse(acceptOutage, "there is only one member, so etcd doesn't answer for about %s", humanPause(p.longest()))
+		p.refuse(acceptOutage, "there is only one member, so etcd doesn't answer for about %s", deadline.Estimate.Format(p.longest()))
 	default:
-		p.refuse(acceptOutage, "%d voters have no quorum while one pauses, so etcd may refuse writes for about %s", voters, humanPause(p.longest()))
+		p.refuse(acceptOutage, "%d voters have no quorum while one pauses, so etcd may refuse writes for about %s",
+			voters, deadline.Estimate.Format(p.longest()))
 	}
 }
 
@@ -216,7 +218,8 @@ func (p *planner) judge(step DefragStep) {
 	}
 	if step.Limit > 0 && step.Pause > step.Limit {
 		p.refuse(command.Textf("%s; or, if its disk is fast, say what it writes in a second, such as 200MiB: %s", allowPause(p.facts.System), rerun.Set("--disk-speed", rerun.Size)),
-			"%s would pause for about %s (%s), and at most %s is allowed (%s)", step.Member, humanPause(step.Pause), step.PauseFrom, humanPause(step.Limit), limitFrom)
+			"%s would pause for about %s (%s), and at most %s is allowed (%s)",
+			step.Member, deadline.Estimate.Format(step.Pause), step.PauseFrom, deadline.Estimate.Format(step.Limit), limitFrom)
 	}
 	if around.DiskFree != nil && *around.DiskFree < step.DBSizeInUse {
 		p.refuse(freeDisk(step), "the disk of %s has %s free, and defragmentation needs %s", step.Member, etcd.Size(*around.DiskFree), etcd.Size(step.DBSizeInUse))
@@ -227,7 +230,7 @@ func (p *planner) judge(step DefragStep) {
 	if around.Unseen != "" {
 		p.warn("it is unknown whether %s is sending a snapshot: %s; if it is, its pause lasts until that has ended", step.Member, around.Unseen)
 	}
-	pause := fmt.Sprintf("for about %s (%s)", humanPause(step.Pause), step.PauseFrom)
+	pause := fmt.Sprintf("for about %s (%s)", deadline.Estimate.Format(step.Pause), step.PauseFrom)
 	switch servers := strings.Join(around.APIServers, ", "); {
 	case around.Ours:
 		p.warn("while %s is defragmented, the API server that you use (%s) doesn't answer %s", step.Member, servers, pause)

@@ -121,7 +121,7 @@ func (d *defrag) checkMember(ctx context.Context, step DefragStep) error {
 	if d.speed > 0 && step.Limit > 0 {
 		if pause := step.estimate(d.speed); pause > step.Limit {
 			return withNext(fmt.Errorf("%w: judging by the earlier members it would pause for about %s, and at most %s is allowed (%s)",
-				ErrUnready, humanPause(pause), humanPause(step.Limit), limitFrom), allowPause(d.plan.system))
+				ErrUnready, deadline.Estimate.Format(pause), deadline.Estimate.Format(step.Limit), limitFrom), allowPause(d.plan.system))
 		}
 	}
 	return nil

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // Level says how urgent a change is.
@@ -190,7 +192,8 @@ func (a *adviser) note() {
 	}
 	for _, m := range a.facts.voters() {
 		if commit := m.Commit.Value; commit != nil && *commit >= slowCommit {
-			a.Notes = append(a.Notes, fmt.Sprintf("backend commit p99 of %s is %s, etcd's FAQ wants less than %s", m.Name, say(*commit), say(slowCommit)))
+			a.Notes = append(a.Notes, fmt.Sprintf("backend commit p99 of %s is %s, etcd's FAQ wants less than %s",
+				m.Name, deadline.Latency.Format(*commit), deadline.Latency.Format(slowCommit)))
 		}
 	}
 	if gated := func(m Member) bool { return !ungated(m.Version) }; a.minor() < featureGates && slices.ContainsFunc(a.facts.Members, gated) {
@@ -210,7 +213,7 @@ func (a *adviser) summarize() {
 	}
 	if a.slowDisk() {
 		a.Reasons = append([]string{"then: " + a.Summary}, a.Reasons...)
-		a.Summary = "fix the disk first: fsync p99 " + say(*a.fsync.Value)
+		a.Summary = "fix the disk first: fsync p99 " + deadline.Latency.Format(*a.fsync.Value)
 	}
 	others := strings.Join(a.others(), ", ")
 	switch {
@@ -229,9 +232,9 @@ const keep = "keep "
 func (a *adviser) verdict() (summary string, reasons []string) {
 	if a.refused {
 		if a.diskAlone() {
-			return fmt.Sprintf("no setting suits fsyncs of %s: etcd can't wait that long", say(*a.fsync.Value)), nil
+			return fmt.Sprintf("no setting suits fsyncs of %s: etcd can't wait that long", deadline.Latency.Format(*a.fsync.Value)), nil
 		}
-		return fmt.Sprintf("no setting suits round trips of %s: etcd can't go that far", say(*a.RTT.Value)), nil
+		return fmt.Sprintf("no setting suits round trips of %s: etcd can't go that far", deadline.Latency.Format(*a.RTT.Value)), nil
 	}
 	if a.Timing == nil && a.network.doubt != nil {
 		return "etcd's own probes are too slow to prove that the timeouts fit", nil

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 const tuningSource = "etcd.io/docs tuning, Time parameters"
@@ -30,7 +32,8 @@ func (a *adviser) judgeTiming() {
 	rh = rh.with(heartbeat.differ(h, LevelCritical)).with(pendingOf(h))
 	re = re.with(election.differ(e, LevelCritical)).with(pendingOf(e)).with(a.floored(now)).with(a.tooLong(now))
 	if a.slowDisk() {
-		re = ruling{LevelWarning, "", fmt.Sprintf("fix the disk first: fsync p99 is %s, and no timeout helps with that", say(*a.fsync.Value))}.with(re)
+		text := fmt.Sprintf("fix the disk first: fsync p99 is %s, and no timeout helps with that", deadline.Latency.Format(*a.fsync.Value))
+		re = ruling{LevelWarning, "", text}.with(re)
 	}
 	for _, x := range []struct {
 		flag
@@ -80,9 +83,9 @@ func (a *adviser) suitable(now []MemberTiming, unknown error) (heartbeat, electi
 	want := recommend(rtt, fsync)
 	if want.Election > maxElection {
 		a.refused = true
-		what := "RTT unsupported: " + say(rtt)
+		what := "RTT unsupported: " + deadline.Latency.Format(rtt)
 		if a.diskAlone() {
-			what = "fsyncs of " + say(fsync)
+			what = "fsyncs of " + deadline.Latency.Format(fsync)
 		}
 		r := ruling{LevelCritical, "", fmt.Sprintf("%s would take an election-timeout of %s, and etcd starts with no more than 50000", what, flagMillis(want.Election))}
 		return r, r
@@ -120,7 +123,7 @@ func (a *adviser) suitable(now []MemberTiming, unknown error) (heartbeat, electi
 func (a *adviser) explain(level Level, want Timing, unknown error) (heartbeat, election ruling) {
 	rtt, fsync := *a.RTT.Value, "not measured"
 	if a.fsync.Value != nil {
-		fsync = say(*a.fsync.Value)
+		fsync = deadline.Latency.Format(*a.fsync.Value)
 	}
 	trip := "a single voter waits for no other"
 	switch {

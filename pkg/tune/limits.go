@@ -3,6 +3,8 @@ package tune
 import (
 	"fmt"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // adviseWithLimits lets upper limits stand in for the round trips that were not measured, if that decides the timing: the
@@ -72,7 +74,7 @@ func lowestLimit(p pair, all []RTT) (lowest RTT, ok bool) {
 // sayLongest formats the longest round trip, which must be known.
 func (n network) sayLongest() string {
 	if n.limited {
-		return "at most " + say(*n.longest.Value)
+		return "at most " + deadline.Latency.Format(*n.longest.Value)
 	}
-	return say(*n.longest.Value)
+	return deadline.Latency.Format(*n.longest.Value)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -103,7 +104,9 @@ func (n *network) choose(p pair, found map[Method]time.Duration) Fact[time.Durat
 	connect, connected := found[MethodConnect]
 	read, asked := found[MethodReadIndex]
 	if connected && asked && read > connect+leastNoise && 2*read > 3*connect {
-		n.notes = append(n.notes, fmt.Sprintf("round trip %s: %s by connects, %s by reads, which wait for more than the network: etcd is busy, or a disk is slow", p, say(connect), say(read)))
+		n.notes = append(n.notes, fmt.Sprintf(
+			"round trip %s: %s by connects, %s by reads, which wait for more than the network: etcd is busy, or a disk is slow",
+			p, deadline.Latency.Format(connect), deadline.Latency.Format(read)))
 	}
 	for _, method := range methods {
 		if rtt, ok := found[method]; ok {

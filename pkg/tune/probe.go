@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -32,7 +33,7 @@ func FromConnects(from, to string, took []time.Duration, missing string) RTT {
 
 // judge sets how far the median may be off.
 func (r *RTT) judge(noise time.Duration) {
-	r.Confidence = "±" + say(max(noise, 100*time.Microsecond)) // the smallest figure that say prints
+	r.Confidence = "±" + deadline.Latency.Format(max(noise, 100*time.Microsecond)) // the smallest figure that is printed
 	if noise > max(*r.P50.Value*15/100, leastNoise) {
 		r.Unreliable = true
 		r.Confidence += ": unreliable, because the measurements vary as much"

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -169,7 +170,7 @@ func judgeRetention(a *adviser, value string) ruling {
 	case *interval == 0:
 		return ruling{LevelWarning, a.retention(), "nothing compacts it: the API server has --etcd-compaction-interval=0"}
 	}
-	return ruling{LevelKeep, "", fmt.Sprintf("Kubernetes' API server compacts every %s", say(*interval))}
+	return ruling{LevelKeep, "", fmt.Sprintf("Kubernetes' API server compacts every %s", deadline.Latency.Format(*interval))}
 }
 
 // retention returns a suggestion in the members' unit: time or revisions.

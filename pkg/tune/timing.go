@@ -119,14 +119,3 @@ func parseMillis(flag, text string) (time.Duration, error) {
 	}
 	return time.Duration(n) * time.Millisecond, nil
 }
-
-// say formats a duration with no more digits than were measured.
-func say(d time.Duration) string {
-	switch {
-	case d < 10*time.Millisecond:
-		d = max(d.Round(100*time.Microsecond), 100*time.Microsecond)
-	default:
-		d = d.Round(time.Millisecond)
-	}
-	return d.String()
-}

@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
@@ -234,8 +235,8 @@ func (o *agentOptions) args(c discover.Cluster, name, etcdName, uid string) []st
 	if uid != "" {
 		args = append(args, "--cluster-uid", uid)
 	}
-	args = append(args, "--every", shortDuration(o.Every), "--flush", shortDuration(o.Flush), "--prove-every", shortDuration(o.proveEvery),
-		"--spool-max", o.SpoolMax, "--rate", o.Rate)
+	args = append(args, "--every", deadline.Setting.Format(o.Every), "--flush", deadline.Setting.Format(o.Flush),
+		"--prove-every", deadline.Setting.Format(o.proveEvery), "--spool-max", o.SpoolMax, "--rate", o.Rate)
 	for _, key := range keysOf(o.Recipients) {
 		args = append(args, "--recipient", key)
 	}
@@ -246,18 +247,6 @@ func (o *agentOptions) args(c discover.Cluster, name, etcdName, uid string) []st
 		args = append(args, "--metrics", o.Metrics)
 	}
 	return slices.Concat(args, o.Keep.Args(), o.files.args())
-}
-
-// shortDuration writes a duration without its zero parts: 30m, and not 30m0s.
-func shortDuration(d time.Duration) string {
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
 }
 
 // endpointsOf returns the URLs at which an agent's pod reaches etcd.

@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -25,7 +26,7 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	if o.Given("archive-name") {
 		cli.ViewFact(s, "name", "%s, for this cluster in the archive", o.ArchiveName)
 	}
-	cli.ViewFact(s, "backups", "each change within %s, in full every %s", shortDuration(o.Flush), shortDuration(o.Every))
+	cli.ViewFact(s, "backups", "each change within %s, in full every %s", deadline.Setting.Format(o.Flush), deadline.Setting.Format(o.Every))
 	cli.ViewFact(s, "keeps", "%s", strings.Join(o.Keep.Args(), " "))
 	cli.ViewFact(s, "key", "%s", o.key.text(o.NoEncryption, len(o.Recipients)))
 	o.key.viewEarlier(s)

@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
@@ -71,7 +72,7 @@ func viewWriter(s *render.Screen, r *agent.Report) {
 		cli.ViewFact(s, "waiting", "%s with changes, on the disk of %s", etcd.Count(r.Waiting, "file"), r.Node)
 	}
 	if r.Base != nil {
-		cli.ViewFact(s, "full", "last %s, every %s", cli.Ago(r.Base.Age), shortDuration(r.Every))
+		cli.ViewFact(s, "full", "last %s, every %s", cli.Ago(r.Base.Age), deadline.Setting.Format(r.Every))
 	}
 	switch p := r.Proofs; {
 	case p.Off:
