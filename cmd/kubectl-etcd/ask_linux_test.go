@@ -23,7 +23,7 @@ func TestAsk(t *testing.T) {
 		endpoints = append(endpoints, m.ClientURL)
 	}
 	for _, test := range []struct{ line, answer, asks string }{
-		{"compact --revision 2", "n\n", `compact etcd at .* to revision 2`},
+		{"compact --until rev:2", "n\n", `compact etcd at .* to revision 2`},
 		{"member remove b", "\n", `[12]\. remove b (?s:.*)change the members of etcd at .*`},
 		{"defrag", "n\n", `defragment .* of etcd at .*`},
 	} {

@@ -29,7 +29,7 @@ func replaceMember(m etcd.MemberView) Action {
 	case m.Member == nil:
 		return say("replace it: %s", command.New(command.Cluster, "member", "replace", "NAME"))
 	case m.Status != nil:
-		return say("replace it: %s", command.New(command.Cluster, "member", "replace", m.Argument(), "--force"))
+		return say("replace it: %s", command.New(command.Cluster, "member", "replace", m.Argument(), "--overrule", "running"))
 	}
 	return say("replace it: %s", command.New(command.Cluster, "member", "replace", m.Argument()))
 }
@@ -163,5 +163,5 @@ func ListenForPeers() Action {
 
 // DisarmCorrupt clears the alarm CORRUPT.
 func DisarmCorrupt() Action {
-	return say("clear the alarm: %s", command.New(command.Cluster, "alarm", "disarm", "--disarm-corrupt"))
+	return say("clear the alarm: %s", command.New(command.Cluster, "alarm", "disarm", "--overrule", "corrupt"))
 }

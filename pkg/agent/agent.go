@@ -60,7 +60,7 @@ type Options struct {
 	ServiceAccount string
 	// ClusterDNS resolves names through the cluster's DNS, and not the node's. It is for a store that is a Service.
 	ClusterDNS bool
-	// NodeFiles are the paths of the node that are mounted for the flag --node-files in Args.
+	// NodeFiles are the paths of the node that are mounted for the flag --store-node-files in Args.
 	NodeFiles []FileMount
 }
 
@@ -88,16 +88,31 @@ func Flag(pod corev1.PodSpec, name string) string {
 func Flags(pod corev1.PodSpec, name string) (values []string) {
 	for _, c := range pod.Containers {
 		for i, arg := range c.Args {
-			value, joined := strings.CutPrefix(arg, name+"=")
-			if arg == name && i+1 < len(c.Args) {
-				value = c.Args[i+1]
-			} else if !joined {
+			written, value, joined := strings.Cut(arg, "=")
+			if stored, isFlag := strings.CutPrefix(written, "--"); !isFlag || "--"+FlagName(stored) != name {
 				continue
+			}
+			if !joined && i+1 == len(c.Args) {
+				break
+			}
+			if !joined {
+				value = c.Args[i+1]
 			}
 			values = append(values, strings.ReplaceAll(value, "$$", "$"))
 		}
 	}
 	return values
+}
+
+// FlagName returns today's name of a flag in an agent's pod, without dashes. Installed DaemonSets may have two earlier ones.
+func FlagName(stored string) string {
+	switch stored {
+	case "ca-file":
+		return "store-ca"
+	case "node-files":
+		return "store-node-files"
+	}
+	return stored
 }
 
 // literal keeps the kubelet from replacing $(NAME) in arguments with a variable.

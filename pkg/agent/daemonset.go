@@ -119,7 +119,7 @@ func addStoreCA(template *corev1.PodTemplateSpec, certificates string) {
 		}}},
 	}})
 	c := &template.Spec.Containers[0]
-	c.Args = append(c.Args, "--ca-file", path.Join(caDir, file))
+	c.Args = append(c.Args, "--store-ca", path.Join(caDir, file))
 	c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: volume, MountPath: caDir, ReadOnly: true})
 }
 

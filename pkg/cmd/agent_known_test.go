@@ -52,7 +52,7 @@ func TestCommandsKnowTheAgent(t *testing.T) {
 		if _, out, errOut := upkeep(t.Context(), "health --check H57 --sample 0 -o wide", reach); !strings.Contains(out, test.health+"  H57") {
 			t.Errorf("health, %s: %s%s", test.age, out, errOut)
 		}
-		_, out, errOut := upkeep(t.Context(), "defrag --dry-run --force", reach)
+		_, out, errOut := upkeep(t.Context(), "defrag --dry-run --overrule outage", reach)
 		if !strings.Contains(out, "plan: defragment") || !strings.Contains(out, test.defrag) || test.defrag == "" && strings.Contains(out, "backup") {
 			t.Errorf("defrag, %s: %s%s", test.age, out, errOut)
 		}
@@ -60,7 +60,8 @@ func TestCommandsKnowTheAgent(t *testing.T) {
 }
 
 func agentPod(port int) corev1.Pod {
-	template := agent.DaemonSet(agent.Options{Namespace: "kube-system", Name: "agent", Image: "image", Port: port, Args: []string{"--archive-etcd", "main", "--node-files=true"}}).Spec.Template
+	template := agent.DaemonSet(agent.Options{Namespace: "kube-system", Name: "agent", Image: "image", Port: port,
+		Args: []string{"--archive-etcd", "main", "--store-node-files=true"}}).Spec.Template
 	return runningPod("agent-0", template.Labels, template.Spec)
 }
 
@@ -121,12 +122,13 @@ func TestCommandsKnowTheNodeFiles(t *testing.T) {
 		exit                int // of agent status
 	}{
 		{"--every=30m", nil, "rebuild: not from this backup: it lacks", "warning", "agent install --store-node-files", 0},
-		{"--node-files=false", nil, "rebuild: not from this backup: it is set", "info", "", 0},
+		{"--store-node-files=false", nil, "rebuild: not from this backup: it is set", "info", "", 0},
 		{"--no-encryption", nil, "rebuild: not from this backup: it is set", "info", "", 0},
-		{"--node-files=true", &agent.FilesReport{Waiting: "it is starting"}, "rebuild: not known", "ok", "", 0},
-		{"--node-files=true", &agent.FilesReport{Age: new(time.Hour), Current: true}, "rebuild: keys and manifests are stored for node0", "ok", "", 0},
-		{"--node-files=true", &agent.FilesReport{Age: new(time.Hour), Current: true, ExternalCA: true}, "rebuild: not from this backup alone", "info", "", 0},
-		{"--node-files=true", &agent.FilesReport{Problem: "/etc/enc/a is missing", Unmounted: &agent.FileMount{Path: "/etc/enc"}}, "/etc/enc/a", "warning", "--node-files-folder /etc/enc", 3},
+		{"--store-node-files=true", &agent.FilesReport{Waiting: "it is starting"}, "rebuild: not known", "ok", "", 0},
+		{"--store-node-files=true", &agent.FilesReport{Age: new(time.Hour), Current: true}, "rebuild: keys and manifests are stored for node0", "ok", "", 0},
+		{"--store-node-files=true", &agent.FilesReport{Age: new(time.Hour), Current: true, ExternalCA: true}, "rebuild: not from this backup alone", "info", "", 0},
+		{"--store-node-files=true", &agent.FilesReport{Problem: "/etc/enc/a is missing", Unmounted: &agent.FileMount{Path: "/etc/enc"}}, "/etc/enc/a",
+			"warning", "--node-files-folder /etc/enc", 3},
 	} {
 		pod := agentPod(reporter.Listener.Addr().(*net.TCPAddr).Port)
 		args := pod.Spec.Containers[0].Args

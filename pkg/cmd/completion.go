@@ -48,7 +48,7 @@ func addFlagCompletions(s *cli.Session, c *cobra.Command) {
 		switch complete, known := words[f.Name]; {
 		case f.Name == "check" || f.Name == "skip":
 			err = c.RegisterFlagCompletionFunc(f.Name, checkWords)
-		case known && cli.ShownName(f) == f.Name: // as a spelling of --since, --from is no member
+		case known:
 			err = c.RegisterFlagCompletionFunc(f.Name, completing(s, complete))
 		}
 		if err != nil {

@@ -178,7 +178,7 @@ func TestDefragCommandRefuses(t *testing.T) {
 	}
 }
 
-// An etcd that another tool manages is refused, even for a plan, unless --override-owner is
+// An etcd that another tool manages is refused, even for a plan, unless --overrule owner is
 // given.
 func TestUpkeepLeavesItToTheOwner(t *testing.T) {
 	t.Parallel()
@@ -196,8 +196,9 @@ func TestUpkeepLeavesItToTheOwner(t *testing.T) {
 				t.Errorf("%s%s: code %d\n%s", test.line, more, code, stderr)
 			}
 		}
-		if _, _, stderr := upkeep(t.Context(), test.line+" --override-owner", server); strings.Contains(stderr, " manages ") || !strings.Contains(stderr, "exec in ") && !strings.Contains(stderr, "needs a client certificate") {
-			t.Errorf("%s --override-owner: %s", test.line, stderr)
+		if _, _, stderr := upkeep(t.Context(), test.line+" --overrule owner", server); strings.Contains(stderr, " manages ") ||
+			!strings.Contains(stderr, "exec in ") && !strings.Contains(stderr, "needs a client certificate") {
+			t.Errorf("%s --overrule owner: %s", test.line, stderr)
 		}
 	}
 	for _, more := range []string{"", " --dry-run"} {
@@ -232,13 +233,15 @@ func TestAlarmCommands(t *testing.T) {
 	if code, out, errOut := upkeep(t.Context(), "alarm disarm --yes", reach); code != cli.ExitOK || !strings.Contains(out, "ok: disarmed NOSPACE") {
 		t.Errorf("NOSPACE: %d\n%s%s", code, out, errOut)
 	}
-	if code, out, errOut := upkeep(t.Context(), "alarm disarm --yes --force", reach); code != cli.ExitError || !strings.Contains(errOut, "disarming it repairs nothing") {
+	if code, out, errOut := upkeep(t.Context(), "alarm disarm --yes --overrule nearly-full", reach); code != cli.ExitError ||
+		!strings.Contains(errOut, "disarming it repairs nothing") {
 		t.Errorf("CORRUPT: %d\n%s%s", code, out, errOut)
 	}
 	if _, out, _ := upkeep(t.Context(), "alarm list", reach); !strings.Contains(out, "CORRUPT") || strings.Contains(out, "NOSPACE") {
 		t.Errorf("CORRUPT stays:\n%s", out)
 	}
-	if code, out, errOut := upkeep(t.Context(), "alarm disarm --yes --disarm-corrupt", reach); code != cli.ExitOK || !strings.Contains(out, "ok: disarmed CORRUPT") {
+	if code, out, errOut := upkeep(t.Context(), "alarm disarm --yes --overrule corrupt", reach); code != cli.ExitOK ||
+		!strings.Contains(out, "ok: disarmed CORRUPT") {
 		t.Errorf("CORRUPT by its flag: %d\n%s%s", code, out, errOut)
 	}
 	for _, m := range c.Members {

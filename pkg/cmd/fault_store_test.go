@@ -32,7 +32,7 @@ func TestPrivateCA(t *testing.T) {
 			s, _, errOut := clitest.NewSession(map[string]string{cli.CAFileEnv: test.variable})
 			args := []string{name, "--archive", endpoint + "/bucket"}
 			if test.flag != "" {
-				args = append(args, "--ca-file", test.flag)
+				args = append(args, "--store-ca", test.flag)
 			}
 			code := s.Execute(t.Context(), newRootCommand(s), args)
 			for _, want := range test.want {

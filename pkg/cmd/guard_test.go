@@ -24,7 +24,7 @@ func TestNoMemberChangesWhileEtcdIsEmpty(t *testing.T) {
 		says string
 	}{
 		{"member replace DOWN --yes", cli.ExitError, "--overrule empty"},
-		{"member replace DOWN --yes --force --overrule split", cli.ExitError, "objects are not in it"},
+		{"member replace DOWN --yes --overrule running,split", cli.ExitError, "objects are not in it"},
 		{"member remove DOWN --dry-run", cli.ExitError, "objects are not in it"},
 		{"member add d --peer-urls https://127.0.0.1:1 --yes", cli.ExitError, "objects are not in it"},
 		{"member remove DOWN --overrule all", cli.ExitUsage, "use split or empty"},
@@ -65,9 +65,9 @@ func TestTheHistoryStaysWhileEtcdIsEmpty(t *testing.T) {
 		}
 	}
 	want("compact --until 3 --yes", cli.ExitError, "--overrule empty")
-	want("defrag --compact --force --yes", cli.ExitError, "--overrule empty")
-	want("defrag --force --dry-run", cli.ExitOK, "nothing was changed")
+	want("defrag --compact --overrule outage --yes", cli.ExitError, "--overrule empty")
+	want("defrag --overrule outage --dry-run", cli.ExitOK, "nothing was changed")
 	want("compact --until 3 --yes --overrule empty", cli.ExitOK, "compacted to revision 3")
 	d.cluster.RaiseAlarm(d.cluster.Members[0].ID(), pb.AlarmType_NOSPACE)
-	want("defrag --compact --force --yes", cli.ExitOK, "warning: etcd runs, but the cluster's objects are not in it")
+	want("defrag --compact --overrule outage --yes", cli.ExitOK, "warning: etcd runs, but the cluster's objects are not in it")
 }

@@ -57,7 +57,7 @@ func TestCorrectedLines(t *testing.T) {
 		"status --endpoints= ":                             "status --endpoints VALUE",
 		"health --set x --set y=1":                         "health --set NAME=VALUE",
 		"tune --simulate rtt=fast":                         "tune --simulate SETTINGS",
-		"compact --revision 0":                             "compact --until TIME",
+		"compact --until 0":                                "compact --until TIME",
 		"defrag --min-free much --token x -v":              "defrag --min-free SIZE",
 		"restore --archive a":                              "restore --archive a --latest",
 		"restore --archive a --latest --to-revision 5":     "restore --archive a --to-revision 5",

@@ -35,17 +35,33 @@ func eachCommand(c *cobra.Command, visit func(*cobra.Command)) {
 	}
 }
 
-// setsOnlySwitches reports whether f is an --overrule whose help ends with a waiver's risk. The modes name its switches.
-func setsOnlySwitches(f *pflag.Flag) bool {
-	return f.Name == "overrule" && strings.HasSuffix(f.Usage, ")")
+var checkWithRisk = regexp.MustCompile(`[:,] ([a-z-]+) \(`)
+
+// namesInModes returns the names that modes have for a flag. --overrule has one for each check, and one for its list.
+func namesInModes(f *pflag.Flag) (names []string) {
+	switch f.Name {
+	case "help":
+		return nil
+	case "overrule":
+		for _, check := range checkWithRisk.FindAllStringSubmatch(f.Usage, -1) {
+			names = append(names, "overrule="+check[1])
+		}
+		if strings.HasSuffix(f.Usage, ")") {
+			return names
+		}
+	}
+	return append(names, cli.NameInModes(f))
 }
 
 // flagsOf returns all flags that a command accepts, by their names in modes.
 func flagsOf(c *cobra.Command) map[string]*pflag.Flag {
 	all := map[string]*pflag.Flag{}
 	add := func(f *pflag.Flag) {
-		if cli.ShownName(f) == f.Name && f.Name != "help" && !setsOnlySwitches(f) {
-			all[cli.NameInModes(f)] = f
+		for _, name := range namesInModes(f) {
+			all[name] = f
+			if strings.Contains(name, "=") {
+				all[name] = &pflag.Flag{Name: name}
+			}
 		}
 	}
 	c.LocalFlags().VisitAll(add)
@@ -72,8 +88,10 @@ func TestEveryFlagIsDeclared(t *testing.T) {
 			}
 		}
 		c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
-			if !slices.Contains(claimed, cli.ShownName(f)) && !setsOnlySwitches(f) {
-				t.Errorf("%s: no mode uses --%s: add it to Session.Declare", c.CommandPath(), f.Name)
+			for _, name := range namesInModes(f) {
+				if !slices.Contains(claimed, name) {
+					t.Errorf("%s: no mode uses --%s: add it to Session.Declare", c.CommandPath(), name)
+				}
 			}
 		})
 	})
@@ -87,13 +105,14 @@ func TestEveryFlagIsDeclared(t *testing.T) {
 var (
 	ignoredFlags = regexp.MustCompile(`(?m)^warning: (-.*) (?:is|are) ignored: `)
 	refusedFlags = regexp.MustCompile(`(?m)^error: (-.*) can't be used here: `)
-	dashedName   = regexp.MustCompile(`-+([a-z-]+)`)
+	dashedName   = regexp.MustCompile(`-+([a-z=-]+)`)
+	joinChecks   = strings.NewReplacer("--overrule and ", "--overrule and ", "--overrule ", "--overrule=")
 )
 
 // named returns the flags in the messages that pattern matches.
 func named(pattern *regexp.Regexp, stderr string) (flags []string) {
 	for _, message := range pattern.FindAllStringSubmatch(stderr, -1) {
-		for _, name := range dashedName.FindAllStringSubmatch(message[1], -1) {
+		for _, name := range dashedName.FindAllStringSubmatch(joinChecks.Replace(message[1]), -1) {
 			flags = append(flags, name[1])
 		}
 	}
@@ -128,6 +147,9 @@ func checkUsesAllFlags(t *testing.T, args []string) {
 
 // withFlag returns a flag with a value of its type. No file, key or name in the tests has that of a string.
 func withFlag(f *pflag.Flag) string {
+	if strings.HasPrefix(f.Name, "overrule=") {
+		return "--" + f.Name
+	}
 	values := map[string]string{
 		"bool": "true", "count": "1", "duration": "7h", "int": "7", "int64": "7", "color": "never", "output": "json", "kubeconfig": "/nothing",
 		"overrule": f.Usage[strings.LastIndex(f.Usage, " ")+1:], // its help ends with a finding
@@ -162,11 +184,11 @@ var modeLines = map[string]string{
 	"health --replay f":                         "archive record deep sample endpoints on-node context",
 	"defrag":                                    "archive-name store-ca",
 	"defrag --archive a":                        "",
-	"tune":                                      "set unset dry-run force give-up-after ssh",
+	"tune":                                      "set unset dry-run overrule=outage give-up-after ssh",
 	"tune --simulate rtt=1ms":                   "sample cacert context",
 	"tune --apply --set a=b --ssh r@{node}":     "sample suggest",
 	"tune --apply":                              "",
-	"alarm disarm --disarm-corrupt":             "",
+	"alarm disarm --overrule corrupt":           "",
 	"tune -o patch":                             "for-version",
 	"top":                                       "identity timeline trusted-writer",
 	"top --endpoints e":                         "n",
@@ -195,7 +217,7 @@ var modeLines = map[string]string{
 	"at 1h":                                     "output",
 	"at 1h --serve --from-file s.db":            "timeline endpoints trusted-writer",
 	"undelete":                                  "recursive",
-	"undelete --manifest m --through-api":       "all-namespaces force",
+	"undelete --manifest m --through-api":       "all-namespaces overrule=other-cluster",
 	"undelete cm -l a=b -A":                     "namespace",
 	"undelete cm/a --from-file s.db":            "timeline archive-name store-ca trusted-writer",
 	"member replace a --kubeadm-join":           "name peer-urls",
@@ -203,8 +225,8 @@ var modeLines = map[string]string{
 	"member replace a --ssh a,b":                "context cacert relay",
 	"restore":                                   "live target-version timeline",
 	"restore s.db":                              "timeline archive-name trusted-writer",
-	"restore --from-data-dir d":                 "identity skip-hash-check",
-	"restore --latest":                          "skip-hash-check",
+	"restore --from-data-dir d":                 "identity overrule=no-checksum",
+	"restore --latest":                          "overrule=no-checksum",
 	"restore s.db --live":                       "all-members",
 	"restore s.db --live --endpoints e":         "relay-image",
 	"recover":                                   "node-files node-name",
@@ -217,9 +239,9 @@ var modeLines = map[string]string{
 	"recover status --ssh r@{node}":             "helper-image",
 	"export":                                    "node",
 	"export --node-files-out t":                 "timeline",
-	"agent status":                              "cacert relay",
-	"agent install --image i":                   "program etcd-user",
-	"agent manifest":                            "schedule settle dry-run scratch-dir endpoints",
+	"agent status":                              "",
+	"agent install --image i":                   "program",
+	"agent manifest":                            "schedule settle",
 	"agent manifest --archive s3://b/p -o name": "shared-folder",
 	"agent manifest --archive /mnt -o yaml":     "",
 	"agent manifest --defrag":                   "recipient sign-key-from every keep-last env-from",

@@ -91,11 +91,12 @@ func TestAnOddLeaderIsNotCopied(t *testing.T) {
 	}
 	outvoted := odd.Name + " has other data than the majority"
 	expect("status", cli.ExitOK, "no hash until the next compaction") // it lets no member read that much
-	for _, line := range []string{"add d --peer-urls http://127.0.0.1:1", "remove " + good.Name, "replace --force " + good.Name, "promote " + good.Name} {
+	for _, line := range []string{"add d --peer-urls http://127.0.0.1:1", "remove " + good.Name, "replace --overrule running " + good.Name,
+		"promote " + good.Name} {
 		expect("member "+line+" --dry-run", cli.ExitError, outvoted)
 	}
 	expect("member remove --dry-run "+odd.Name, cli.ExitOK, "move the leadership")
-	expect("member replace --force --dry-run "+odd.Name, cli.ExitOK, "move the leadership")
+	expect("member replace --overrule running --dry-run "+odd.Name, cli.ExitOK, "move the leadership")
 
 	for i := range c.Members { // the first compacts, and each waits for its own database
 		if err := c.Open(i).Compact(t.Context(), 10, true); err != nil && i == 0 {

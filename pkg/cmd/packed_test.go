@@ -171,7 +171,7 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 	if code, output := withStdin(t, bare, restore...); code != cli.ExitError || !strings.Contains(output, "--overrule no-checksum") {
 		t.Errorf("a bare database: code %d\n%s", code, output)
 	}
-	restore = append(restore, "--skip-hash-check")
+	restore = append(restore, "--overrule", "no-checksum")
 	if code, output := withStdin(t, changed, restore...); code != cli.ExitDamaged {
 		t.Errorf("a changed snapshot, with the flag: code %d\n%s", code, output)
 	}

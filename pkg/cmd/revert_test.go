@@ -48,7 +48,8 @@ func TestHistoryOfANamespace(t *testing.T) {
 			t.Errorf("%q: code %d, %s", flags, code, stderr)
 		}
 	}
-	for args, want := range map[string]string{"diff ns/shop": "--at is missing", "revert ns/shop": "--at is missing", "revert ns/shop --at x": "neither a revision", "history ns/shop --archive a --from x": "neither a revision"} {
+	for args, want := range map[string]string{"diff ns/shop": "--at is missing", "revert ns/shop": "--at is missing",
+		"revert ns/shop --at x": "neither a revision", "history ns/shop --archive a --since x": "neither a revision"} {
 		if code, _, stderr := upkeep(t.Context(), args, nil); code != cli.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: code %d, %s", args, code, stderr)
 		}
@@ -78,7 +79,7 @@ func TestHistoryFromArchive(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(200 * time.Millisecond)
-		code, out, stderr := upkeep(t.Context(), "history ns/shop --from 1h --archive "+archive, reach)
+		code, out, stderr := upkeep(t.Context(), "history ns/shop --since 1h --archive "+archive, reach)
 		// The archive begins at whichever label the backup's first snapshot has met.
 		for before := range i {
 			change := fmt.Sprintf(".metadata.labels.team  %d → %d\n", before, before+1)

@@ -47,7 +47,7 @@ func TestPackedDataDirectory(t *testing.T) {
 		if err := errors.Join(err, w.Close()); err != nil {
 			t.Fatal(err)
 		}
-		for flag, want := range map[string]bool{"--skip-hash-check=false": false, "--skip-hash-check": true} {
+		for flag, want := range map[string]bool{"--color=never": false, "--overrule=no-checksum": true} {
 			code, output := withStdin(t, packed.Bytes(), "restore", "-", "--dry-run", "--out-dir", filepath.Join(t.TempDir(), "out"), flag)
 			if (code == 0) != want || !strings.Contains(output, "unpack it") {
 				t.Errorf("%q with %s: code %d\n%s", member, flag, code, output)

@@ -177,7 +177,7 @@ func (s fileSite) snapshotReaders(t *testing.T, path string) map[string][]string
 		"at":       slices.Concat([]string{"3"}, from, []string{"--", os.Args[0], "-test.list=^$"}),
 		"history":  object,
 		"diff":     append(slices.Clip(object), "--at", "3"),
-		"revert":   append(slices.Clip(object), "--at", "3", "--dry-run", "--force"),
+		"revert":   append(slices.Clip(object), "--at", "3", "--dry-run", "--overrule", "other-cluster"),
 		"undelete": append(slices.Clip(object), "--dry-run"),
 	}
 	session, _, _ := clitest.NewSession(nil)

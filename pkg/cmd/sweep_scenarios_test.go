@@ -144,14 +144,14 @@ func agentSituations() []sweep.Situation {
 		}},
 		{Name: "stopped agent", Given: givens{sweep.StoppedAgent, sweep.SpareNode, sweep.StoreInCluster}, Scenarios: scenarios{
 			{Line: "agent status {kube}", Code: 3, Shows: "stopped: ", Guard: true},
-			{Line: "agent manifest {kube} --image i --archive /mnt --recipient " + sweptKey, Shows: "only on a.*--node-files=false"},
-			{Line: manifest + "--archive s3://b/p --env-from keys", Shows: "left out: spare.*the store runs in this cluster.*--node-files=false"},
+			{Line: "agent manifest {kube} --image i --archive /mnt --recipient " + sweptKey, Shows: "only on a.*--store-node-files=false"},
+			{Line: manifest + "--archive s3://b/p --env-from keys", Shows: "left out: spare.*the store runs in this cluster.*--store-node-files=false"},
 		}},
 	}
 }
 
 func memberSituations() []sweep.Situation {
-	const defrag, add = "defrag --force --settle 0 ", "member add z --peer-urls http://127.0.0.1:1 "
+	const defrag, add = "defrag --overrule outage --settle 0 ", "member add z --peer-urls http://127.0.0.1:1 "
 	return []sweep.Situation{
 		{Name: "one member", Scenarios: scenarios{
 			{Line: "tune --sample 0 {direct}", Shows: "election-timeout=1000"},

@@ -16,7 +16,7 @@ func TestSweepWithoutAnswers(t *testing.T) { runSweep(t, sweep.Waiting, situatio
 
 // With only a kubeconfig, these commands use the etcdctl in etcd's pods.
 func TestSweepOfEtcdctl(t *testing.T) {
-	const defrag, add = "defrag --force --settle 0 {kube} ", "member add z --peer-urls http://127.0.0.1:1 {kube} "
+	const defrag, add = "defrag --overrule outage --settle 0 {kube} ", "member add z --peer-urls http://127.0.0.1:1 {kube} "
 	all := []sweep.Situation{
 		{Name: "accident", Given: givens{sweep.Accident}, Scenarios: scenarios{
 			{Line: "undelete {kube}", Shows: "lost"},

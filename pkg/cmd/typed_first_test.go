@@ -27,7 +27,7 @@ func TestTypedFirst(t *testing.T) {
 		{"backup s3://bucket/etcd --archive s3://bucket/other", cli.ExitUsage, "", "both s3://bucket/other and s3://bucket/etcd"},
 		{"backup main events", cli.ExitUsage, "", `"events": only one etcd cluster`},
 		{"status -A", cli.ExitUsage, "", "omit --etcd, --all-etcd"},
-		{"tail -f --from 1h", cli.ExitError, "", "replace the time with a revision"},
+		{"tail -f --since 1h", cli.ExitError, "", "replace the time with a revision"},
 	} {
 		code, out, errOut := upkeep(t.Context(), test.line, reach)
 		if code != test.code || !strings.Contains(out+errOut, test.want) {

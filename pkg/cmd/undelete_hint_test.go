@@ -34,7 +34,7 @@ func TestRevertLeadsToUndelete(t *testing.T) {
 	}
 	server := httptest.NewServer(api)
 	defer server.Close()
-	code, _, stderr := upkeep(t.Context(), "revert ns/shop --at 2 --force --yes --cache-dir "+t.TempDir()+" --server "+server.URL, reach)
+	code, _, stderr := upkeep(t.Context(), "revert ns/shop --at 2 --overrule other-cluster --yes --cache-dir "+t.TempDir()+" --server "+server.URL, reach)
 	if code != cli.ExitError || !strings.Contains(stderr, "kubectl etcd undelete namespaces/shop --") {
 		t.Errorf("code %d\n%s", code, stderr)
 	}

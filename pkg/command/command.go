@@ -39,6 +39,7 @@ type Line struct {
 	Command   []string   // such as "member", "add"
 	Arguments []string   // with "--"
 	Flags     [][]string // each with its value
+	Checks    []string   // the names in --overrule that are flags of their own, and don't replace each other
 }
 
 // Flags select the cluster and the archive that the user works with. Typed is for hints that correct it.

@@ -64,7 +64,7 @@ func TestThroughKubernetes(t *testing.T) {
 
 func TestFoundArchive(t *testing.T) {
 	for _, test := range []struct{ cluster, archive, want string }{
-		{"--context prod --etcd kube-system/main", "--archive LOCATION --ca-file ca", "--ca-file ca --context prod"},
+		{"--context prod --etcd kube-system/main", "--archive LOCATION --store-ca ca", "--store-ca ca --context prod"},
 		{"--context prod", "--archive s3://a", "--archive s3://a"},
 		{"--endpoints a", "--archive LOCATION", "--archive LOCATION"},
 	} {

@@ -447,5 +447,5 @@ func (v MemberView) Repair() command.Text {
 		return backUpEach
 	}
 	return command.Textf("back it up, in case it has writes that the others lack: %s; then replace it: %s",
-		command.New(command.Cluster, "backup", "--from", v.Argument()), command.New(command.Cluster, "member", "replace", v.Argument(), "--force"))
+		command.New(command.Cluster, "backup", "--from", v.Argument()), command.New(command.Cluster, "member", "replace", v.Argument(), "--overrule", "running"))
 }

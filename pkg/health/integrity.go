@@ -236,7 +236,7 @@ func judgeSameHash(members []Member, revision int64, o *outcome) {
 	}
 	o.critical("the members hold different data at revision %d", revision)
 	if odd := outvoted(hashes); odd != "" {
-		o.fix("replace the member that differs from the others: %s", command.New(command.Cluster, "member", "replace", odd, "--force"))
+		o.fix("replace the member that differs from the others: %s", command.New(command.Cluster, "member", "replace", odd, "--overrule", "running"))
 		return
 	}
 	o.fixSummary("replace no member yet, because it is not clear which one is damaged; see which members are down: %s; start those, then compare again: %s",

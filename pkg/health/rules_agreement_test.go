@@ -75,7 +75,7 @@ func (f *facts) at(id distro.ID, access advice.Access) facts {
 
 // guarded has the commands of each operation, as the user reads them.
 var guarded = map[string]Operation{
-	"member add": ChangeMembers, "member remove": ChangeMembers, "member replace": ChangeMembers, "alarm disarm --disarm-corrupt": DisarmCorrupt,
+	"member add": ChangeMembers, "member remove": ChangeMembers, "member replace": ChangeMembers, "alarm disarm --overrule corrupt": DisarmCorrupt,
 	"member promote": Promote, "tune --apply": Restart, "defrag": Defragment, "defrag --compact": Compact, "compact": Compact,
 }
 

@@ -96,7 +96,7 @@ func operationOf(c command.Command) Operation {
 		return ChangeMembers
 	case c.Args[0] == "member" && c.Args[1] == "promote":
 		return Promote
-	case c.Args[0] == "alarm" && slices.Contains(c.Args, "--disarm-corrupt"):
+	case c.Args[0] == "alarm" && slices.Contains(c.Args, "corrupt"):
 		return DisarmCorrupt
 	case c.Args[0] == "tune" && slices.Contains(c.Args, "--apply"):
 		return Restart

@@ -120,7 +120,7 @@ func TestJudge(t *testing.T) {
 			warning, "is catching up", "member promote node3"},
 		{"a learner catches up", 4, func(f *facts) { f.learner(5*time.Minute, 5000) }, ok, "node3 is joining", ""},
 		{"a forgotten learner", 4, func(f *facts) { f.learner(time.Hour, 0) }, warning, "still a learner", "member promote node3"},
-		{"a learner stays behind", 4, func(f *facts) { f.learner(time.Hour, 5000) }, warning, "does not catch up", "member replace node3 --force"},
+		{"a learner stays behind", 4, func(f *facts) { f.learner(time.Hour, 5000) }, warning, "does not catch up", "member replace node3 --overrule running"},
 
 		{"etcdutl's defaults", 1, func(f *facts) { f.Members[0].Member.PeerURLs = []string{"http://localhost:2380"} },
 			warning, "at http://localhost:2380", "etcdctl member update 1 --peer-urls=https://10.0.0.1:2380"},

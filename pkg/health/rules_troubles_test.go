@@ -233,9 +233,9 @@ func TestAdviceForCorruptFitsTheMoment(t *testing.T) {
 		"etcd blames another":      {[]node{{}, {damaged: true}, {}}, 3, "member replace node1", true},
 		"the wrong one has gone":   {[]node{{}, {damaged: true}, {}}, removed, "member replace node1", true},
 		"no majority":              {[]node{{}, {damaged: true}}, 0, "back up every member", true},
-		"it was replaced":          {[]node{{}, {}, {}}, removed, "--disarm-corrupt", false},
-		"it was repaired in place": {[]node{{}, {}, {}}, 3, "--disarm-corrupt", false},
-		"the only one is left":     {[]node{{}}, removed, "--disarm-corrupt", false},
+		"it was replaced":          {[]node{{}, {}, {}}, removed, "--overrule corrupt", false},
+		"it was repaired in place": {[]node{{}, {}, {}}, 3, "--overrule corrupt", false},
+		"the only one is left":     {[]node{{}}, removed, "--overrule corrupt", false},
 		"the only one has it":      {[]node{{}}, 1, "--deep", false},
 		"one can't be compared":    {[]node{{}, {}, {stopped: true}}, removed, "--deep", false},
 	} {

@@ -31,7 +31,8 @@ func judgeOrphans(f *Facts, _ Limits, o *outcome) {
 			o.advise(advice.RegisterNode(o.site.Machine(m.View)))
 		case f.System.Podless():
 			o.warn("member %s (%s) has no server node", m.Name(), m.View.Member.ID)
-			o.fix("check its node: kubectl get nodes; if that is gone for good, remove it: %s", command.New(command.Cluster, "member", "remove", m.View.Argument(), "--override-owner"))
+			o.fix("check its node: kubectl get nodes; if that is gone for good, remove it: %s",
+				command.New(command.Cluster, "member", "remove", m.View.Argument(), "--overrule", "owner"))
 		case len(f.Kubernetes.Uncounted) > 0: // one of them may be its pod, so don't suggest removing the member
 			o.warn("member %s (%s) has no pod that counts as etcd", m.Name(), m.View.Member.ID)
 			o.shows("%s", strings.Join(f.Kubernetes.Uncounted, "; "))

@@ -40,7 +40,7 @@ func shapeCases() []checkCase {
 
 		{id: "H04", name: "none", change: resize(3), level: OK, says: "no learner"},
 		{id: "H04", name: "old and ready", change: asLearner(2), level: Warning, says: "100% of the leader's log", fix: "member promote node2"},
-		{id: "H04", name: "old and behind", level: Warning, says: "50% of the leader's log", fix: "member replace node2 --force", change: func(f *Facts) {
+		{id: "H04", name: "old and behind", level: Warning, says: "50% of the leader's log", fix: "member replace node2 --overrule running", change: func(f *Facts) {
 			asLearner(2)(f)
 			progress := f.Members[0].Vars.Value.Raft.Progress
 			progress[0x12] = etcd.Progress{Match: 4500, State: "StateSnapshot"}

@@ -97,7 +97,7 @@ func judgeAlarms(f *Facts, _ Limits, o *outcome) {
 	switch {
 	case raised["CORRUPT"] != nil:
 		o.fix("don't disarm it. First find the damaged member: %s; then replace that member: %s",
-			command.New(command.Cluster, "health", "--check", "H40", "--deep"), command.New(command.Cluster, "member", "replace", "NAME", "--force"))
+			command.New(command.Cluster, "health", "--check", "H40", "--deep"), command.New(command.Cluster, "member", "replace", "NAME", "--overrule", "running"))
 	case raised["NOSPACE"] != nil:
 		o.fix("delete the history, and free its space, which also disarms the alarm: %s", command.New(command.Cluster, "defrag", "--compact"))
 	}

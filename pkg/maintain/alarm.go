@@ -72,7 +72,8 @@ func PlanDisarm(overview etcd.Overview, options DisarmOptions) DisarmPlan {
 func keepCorrupt() Refusal {
 	return Refusal{
 		"CORRUPT means that a member has different data, and disarming it repairs nothing",
-		command.Textf("find the damaged member: %s; once it is replaced: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep"), rerun.Add("--disarm-corrupt")),
+		command.Textf("find the damaged member: %s; once it is replaced: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep"),
+			rerun.Overrule(rerun.Corrupt)),
 	}
 }
 
@@ -140,7 +141,7 @@ func sizeRefusal(overview etcd.Overview) *Refusal {
 }
 
 // tryDisarm is safe where a size or a quota is unknown: if there is no room, etcd raises the alarm again.
-var tryDisarm = command.New(command.Cluster, "alarm", "disarm", "--force")
+var tryDisarm = command.New(command.Cluster, "alarm", "disarm", "--overrule", "nearly-full")
 
 // Disarm runs a plan, and returns the alarms that are gone. It returns no error only after etcd has taken a write, unless
 // the plan keeps an alarm.

@@ -181,7 +181,7 @@ func (p *planner) step(view etcd.MemberView) DefragStep {
 }
 
 // acceptOutage is the advice if etcd does not answer during the defragmentation.
-var acceptOutage = command.Textf("if you can accept that outage: %s", rerun.Add("--force"))
+var acceptOutage = command.Textf("if you can accept that outage: %s", rerun.Overrule(rerun.Outage))
 
 // margin refuses if etcd would have no quorum while a member pauses.
 func (p *planner) margin() {

@@ -176,11 +176,13 @@ func TestPlanDefrag(t *testing.T) {
 		{name: "no quorum", steps: "b c a>b a", refuses: "no quorum", change: func(f *DefragFacts) { f.Overview.Verdict.HasQuorum = new(false) }},
 		{name: "quorum not known", steps: "b c a>b a", refuses: "no quorum", change: func(f *DefragFacts) { f.Overview.Verdict.HasQuorum = nil }},
 		{name: "they disagree", steps: "b c a>b a", refuses: "disagree", change: func(f *DefragFacts) { f.Overview.Disagree = true }},
-		{name: "alone", steps: "a", refuses: "doesn't answer for about 10s", instead: "--force", warns: "while a is defragmented, requests to it fail", change: (*DefragFacts).alone},
+		{name: "alone", steps: "a", refuses: "doesn't answer for about 10s", instead: "--overrule outage",
+			warns: "while a is defragmented, requests to it fail", change: (*DefragFacts).alone},
 		{name: "alone by force", options: DefragOptions{Force: true, Speed: 1 << 40}, steps: "a", change: (*DefragFacts).alone},
-		{name: "two voters", options: DefragOptions{Speed: 1 << 40}, steps: "b a>b a", refuses: "2 voters have no quorum while one pauses", instead: "--force", change: func(f *DefragFacts) {
-			f.Overview.Members, f.Overview.Verdict.Voters = f.Overview.Members[:2], 2
-		}},
+		{name: "two voters", options: DefragOptions{Speed: 1 << 40}, steps: "b a>b a", refuses: "2 voters have no quorum while one pauses",
+			instead: "--overrule outage", change: func(f *DefragFacts) {
+				f.Overview.Members, f.Overview.Verdict.Voters = f.Overview.Members[:2], 2
+			}},
 		{name: "3.5.5", steps: "b c a>b a", refuses: "b runs etcd 3.5.5", instead: "upgrade etcd", change: func(f *DefragFacts) { f.Overview.Members[1].Status.Version = "3.5.5" }},
 		{name: "3.4", steps: "b c a>b a", refuses: "b runs etcd 3.4.34", change: func(f *DefragFacts) { f.Overview.Members[1].Status.Version = "3.4.34" }},
 		{name: "no version", steps: "b c a>b a", refuses: "b runs etcd", change: func(f *DefragFacts) { f.Overview.Members[1].Status.Version = "" }},

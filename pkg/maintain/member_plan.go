@@ -83,7 +83,7 @@ type NewMember struct {
 var othersFirst = command.Textf("start the members that are down first; see which: %s", statusCommand)
 
 // replaceAnyway is the advice for a member that is not lost.
-var replaceAnyway = command.Textf("nothing to do; to replace it anyway: %s", rerun.Add("--force"))
+var replaceAnyway = command.Textf("nothing to do; to replace it anyway: %s", rerun.Overrule(rerun.Running))
 
 // askItsNode is the advice for a member that doesn't join the others. A new member would fail for the same reasons.
 var askItsNode = command.Textf("check that its peer URL has its machine's address, and that its peer certificate is for that address; or find the cause on its node, as root: %s",
@@ -182,12 +182,14 @@ func PlanReplace(overview etcd.Overview, view etcd.MemberView, options ReplaceOp
 	case view.Agreement != etcd.Agrees:
 		p.refuse(view.Repair(), "%s answers: it is not lost, but it has other data than most members", listName(view))
 	case !view.Healthy:
-		p.refuse(command.Textf("%s; to replace it anyway: %s", askItsNode, rerun.Add("--force")), "%s answers: it is not lost, but it is not healthy%s", listName(view), because(view))
+		p.refuse(command.Textf("%s; to replace it anyway: %s", askItsNode, rerun.Overrule(rerun.Running)),
+			"%s answers: it is not lost, but it is not healthy%s", listName(view), because(view))
 	default:
 		p.refuse(replaceAnyway, "%s answers: it is not lost", listName(view))
 	}
 	if view.NotAsked && !options.Force {
-		p.refuse(command.Textf("add its address to --endpoints; or, if you know that it is lost: %s", rerun.Add("--force")), "%s was not asked, so it may be running", listName(view))
+		p.refuse(command.Textf("add its address to --endpoints; or, if you know that it is lost: %s", rerun.Overrule(rerun.Running)),
+			"%s was not asked, so it may be running", listName(view))
 	}
 	if view.HiddenByKubelet() { // not refused: a lost member takes its node's API server with it
 		p.warn("%s may be running: it can't be asked, because its kubelet has no API server. If you are not sure, answer no; %s", listName(view), etcd.PastKubelet())
@@ -210,7 +212,8 @@ func PlanReplace(overview etcd.Overview, view etcd.MemberView, options ReplaceOp
 func (p *memberPlanner) doubtLoss(view etcd.MemberView) {
 	switch err := view.Err; {
 	case apierrors.IsForbidden(err), errors.Is(err, etcd.ErrPermission):
-		p.refuse(command.Textf("if you know that it is lost: %s", rerun.Add("--force")), "%s may be running: it can't be asked%s", listName(view), because(view))
+		p.refuse(command.Textf("if you know that it is lost: %s", rerun.Overrule(rerun.Running)), "%s may be running: it can't be asked%s", listName(view),
+			because(view))
 	case apierrors.IsServiceUnavailable(err), apierrors.IsTimeout(err), errors.Is(err, context.DeadlineExceeded): // a lost node looks the same
 		p.warn("%s counts as lost only because it can't be asked%s", listName(view), because(view))
 	}

@@ -156,7 +156,7 @@ func TestMemberPlans(t *testing.T) {
 		{name: "the lost one, by itself", change: func(o *etcd.Overview) { fell(o, 2) }, plan: replace("c", ReplaceOptions{With: again}),
 			steps: "remove c (3); add c as a learner, at https://10.0.0.3:2380", after: "2 voters, quorum 2, 2 healthy: can lose 0, and 1 learner"},
 		{name: "the lost one, by kubeadm", change: func(o *etcd.Overview) { fell(o, 2) }, plan: replace("c", ReplaceOptions{}), steps: "remove c (3)"},
-		{name: "one that answers", plan: replace("c", ReplaceOptions{With: again}), refuses: "c answers: it is not lost", instead: "--force"},
+		{name: "one that answers", plan: replace("c", ReplaceOptions{With: again}), refuses: "c answers: it is not lost", instead: "--overrule running"},
 		{name: "one that its kubelet hides", change: func(o *etcd.Overview) { fell(o, 2); o.Members[2].Err = cutOffError{} }, plan: replace("c", ReplaceOptions{With: again}),
 			steps: "remove c (3); add c as a learner, at https://10.0.0.3:2380", warns: "c may be running"},
 		{name: "the leader, by force", plan: replace("a", ReplaceOptions{Force: true, With: NewMember{Name: "a", PeerURLs: []string{peerOf(0)}}}),

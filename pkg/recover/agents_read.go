@@ -163,7 +163,7 @@ func settingsOf(a Agent, pod corev1.PodSpec, o agent.Options) map[string][]strin
 			settings[flag] = []string{flag, value}
 		}
 	}
-	if agent.Flag(pod, "--node-files") == "false" { // new agents would store the CA keys
+	if agent.Flag(pod, "--store-node-files") == "false" { // new agents would store the CA keys
 		delete(settings, "--node-files-recipient") // install refuses both
 		settings["--store-node-files"] = []string{"--store-node-files=false"}
 	}

@@ -68,7 +68,7 @@ func kubeconfig(t *testing.T, cluster, name string, edits ...string) string {
 		_, _ = io.WriteString(w, `{"apiVersion": "apps/v1", "kind": "DaemonSetList", "items": []}`)
 	})
 	for namespace, args := range map[string]string{
-		"storing": `"--node-files=true"`, "refusing": `"--node-files=false"`, "older": `"run"`,
+		"storing": `"--store-node-files=true"`, "refusing": `"--node-files=false"`, "older": `"run"`, // 14088875 wrote --node-files
 		"protected": `"--archive", "` + location + `", "--archive-name", "prod", "--recipient", "` + recipient + `", "--keep-monthly", "12", "--sign-key", "/key"`,
 		"apart":     `"--node-files=true", "--node-files-recipient", "` + recipient + `"`,
 	} {

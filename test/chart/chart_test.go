@@ -120,7 +120,7 @@ func TestToolSameDaemonSetAsAgentManifest(t *testing.T) {
 			keys: []string{"--recipient", recipient, "--recipient", sshKey + ` "me": #1 $(HOME) {{ . }}`},
 		},
 		{name: "no encryption", values: "{recipients: [], noEncryption: true}", keys: []string{"--no-encryption"}},
-		{name: "no node files", values: "nodeFiles: {enabled: false}", flags: []string{"--node-files=false"}},
+		{name: "no node files", values: "nodeFiles: {enabled: false}", flags: []string{"--store-node-files=false"}},
 		{name: "a key for the node files", values: fmt.Sprintf("nodeFiles: {recipients: [%q]}", sshKey), flags: []string{"--node-files-recipient", sshKey}},
 		{name: "more folders", values: "nodeFiles: {folders: [/srv/b, /etc/a]}", flags: []string{"--node-files-folder=/srv/b", "--node-files-folder=/etc/a"}},
 		{name: "existing Secret", values: "existingSecret: '123'", flags: []string{"--env-from=123"}},
@@ -129,7 +129,7 @@ func TestToolSameDaemonSetAsAgentManifest(t *testing.T) {
 		{name: "new service account", values: "serviceAccount: {create: true}", flags: []string{"--service-account=" + release}, more: []string{"ServiceAccount"}},
 		{name: "Azure's workload identity", values: "serviceAccount: {name: backup}", archive: "azblob://container/etcd", flags: []string{"--service-account=backup"}},
 		{name: "Azure with a key", archive: "azblob://container/etcd"},
-		{name: "private CA", helmArgs: []string{"--set-file=storeCA=" + ca}, flags: []string{"--ca-file", ca}},
+		{name: "private CA", helmArgs: []string{"--set-file=storeCA=" + ca}, flags: []string{"--store-ca", ca}},
 		{name: "a store that is a Service", archive: "s3://bucket/etcd?endpoint=http://minio.minio.svc:9000"},
 		{name: "a Service with a short name", values: "clusterDNS: true", archive: "s3://bucket/etcd?endpoint=http://minio.minio:9000"},
 		{name: "a store that is no Service", archive: "s3://bucket/etcd?endpoint=https://s3.example.svcs.com"},
@@ -153,7 +153,7 @@ func TestToolSameDaemonSetAsAgentManifest(t *testing.T) {
 			name: "everything", helmArgs: []string{"--set-file=storeCA=" + ca}, archive: "/mnt/etcd",
 			values: `{sharedFolder: true, existingSecret: keys, signKeySecret: sign, serviceAccount: {create: true, name: backup},
   defrag: {enabled: true}, podMonitor: {enabled: true}, prometheusRule: {enabled: true}, dashboard: {enabled: true}}`,
-			flags: []string{"--shared-folder", "--env-from=keys", "--sign-key-from=sign", "--service-account=backup", "--metrics=:9979", "--ca-file", ca},
+			flags: []string{"--shared-folder", "--env-from=keys", "--sign-key-from=sign", "--service-account=backup", "--metrics=:9979", "--store-ca", ca},
 			more:  []string{"ConfigMap", "CronJob", "PodMonitor", "PrometheusRule", "ServiceAccount"},
 		},
 	} {
@@ -166,10 +166,10 @@ func TestToolSameDaemonSetAsAgentManifest(t *testing.T) {
 			config := kubeconfig(t, cmp.Or(c.cluster, "kubeadm"), cmp.Or(c.call, "kubernetes"), c.edits...)
 			plugin := manifest(t, config, slices.Concat([]string{"--archive", archive}, c.keys, c.flags)...)
 			values := []string{"--set-literal=archive=" + archive, "--set-literal=etcd.endpoint=" + cmp.Or(c.endpoint, ipv4)}
-			switch named := slices.ContainsFunc(c.flags, func(flag string) bool { return strings.HasPrefix(flag, "--node-files") }); {
-			case !named && bytes.Contains(plugin, []byte("--node-files=true")):
+			switch named := slices.ContainsFunc(c.flags, func(flag string) bool { return strings.Contains(flag, "node-files") }); {
+			case !named && bytes.Contains(plugin, []byte("--store-node-files=true")):
 				values = append(values, "--set=nodeFiles.enabled=true") // the chart's default needs a cluster
-			case !slices.Contains(c.flags, "--node-files=false"):
+			case !slices.Contains(c.flags, "--store-node-files=false"):
 				values = append(values, undecided)
 			}
 			chart := render(t, c.values, append(c.helmArgs, values...)...)
@@ -238,8 +238,8 @@ func TestToolNodeFilesAreOnOnlyForNewAgents(t *testing.T) {
 			args = append(args, undecided)
 		}
 		pod := find[appsv1.DaemonSet](t, render(t, c.values, args...), "DaemonSet").Spec.Template.Spec
-		if got := agent.Flag(pod, "--node-files"); got != c.want || (len(pod.Volumes) > 5) != (c.want == "true") {
-			t.Errorf("%+v: --node-files is %q, with %d volumes", c, got, len(pod.Volumes))
+		if got := agent.Flag(pod, "--store-node-files"); got != c.want || (len(pod.Volumes) > 5) != (c.want == "true") {
+			t.Errorf("%+v: --store-node-files is %q, with %d volumes", c, got, len(pod.Volumes))
 		}
 	}
 	_, err := template(t, "", append(cluster, undecided, "--is-upgrade", "--namespace=apart")...)
@@ -279,7 +279,7 @@ func TestToolManifestKeepsNodeFilesWithoutPods(t *testing.T) {
 	for installed, want := range map[string]string{"older": " ", "refusing": "false ", "apart": "true " + recipient} {
 		plugin := manifest(t, config, "--archive", location, "--recipient", sshKey, "--agent-namespace", installed)
 		pod := find[appsv1.DaemonSet](t, plugin, "DaemonSet").Spec.Template.Spec
-		if got := agent.Flag(pod, "--node-files") + " " + agent.Flag(pod, "--node-files-recipient"); got != want {
+		if got := agent.Flag(pod, "--store-node-files") + " " + agent.Flag(pod, "--node-files-recipient"); got != want {
 			t.Errorf("%s: got %q, want %q", installed, got, want)
 		}
 	}

@@ -136,7 +136,7 @@ func TestRecoverFromTheAgent(t *testing.T) {
 	kubectl(t, "delete", "configmap", "-n", "default", "before")
 	kubectl(t, "create", "configmap", "-n", "default", "after")
 
-	got := o.runIn(nil, "recover --to-time 1m --identity archive-key.txt --yes")
+	got := o.runIn(nil, "recover --at 1m --identity archive-key.txt --yes")
 	t.Logf("%s%s", got.stderr, got.stdout)
 	got.wantExit(t, 0)
 	got.wantStderr(t, "using the archive that the agent of", "using the keys for the store in Secret")

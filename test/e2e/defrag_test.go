@@ -230,13 +230,13 @@ func TestDefragCompactByTime(t *testing.T) {
 	if !plan.Kubernetes || plan.Plan.Revision >= plan.Plan.Head || plan.Plan.Revision <= plan.Plan.Compacted || age < time.Minute || age > 80*time.Second {
 		t.Errorf("got %+v, %s ago", plan, age)
 	}
-	refused := runWithCerts(t, "compact", "--revision", fmt.Sprint(int64(1)<<40), "--yes")
+	refused := runWithCerts(t, "compact", "--until", fmt.Sprint("rev:", int64(1)<<40), "--yes")
 	refused.wantExit(t, 1)
 	refused.wantStderr(t, "is not there yet")
-	done := runWithCerts(t, "compact", "--revision", fmt.Sprint(plan.Plan.Revision), "--yes")
+	done := runWithCerts(t, "compact", "--until", fmt.Sprint("rev:", plan.Plan.Revision), "--yes")
 	done.wantExit(t, 0)
 	done.wantStdout(t, fmt.Sprintf("ok: compacted to revision %d", plan.Plan.Revision))
-	runWithCerts(t, "compact", "--revision", fmt.Sprint(plan.Plan.Revision), "--yes").wantStdout(t, "ok: nothing to compact")
+	runWithCerts(t, "compact", "--until", fmt.Sprint("rev:", plan.Plan.Revision), "--yes").wantStdout(t, "ok: nothing to compact")
 	runWithCerts(t, "alarm", "list").wantStdout(t, "no alarm is active")
 }
 

@@ -89,7 +89,7 @@ func (o *operator) awaitNodeFile(n *cluster.Node, path string) (set *nodefiles.S
 	want := readFile(o.t, n.Path(path))
 	eventually(o.t, 5*time.Minute, "the agent has stored "+path, func() error {
 		tar := filepath.Join(o.t.TempDir(), "files.tar")
-		o.run("export --identity archive-key.txt --node-files "+tar).wantExit(o.t, 0)
+		o.run("export --identity archive-key.txt --node-files-out "+tar).wantExit(o.t, 0)
 		var err error
 		set, err = nodefiles.ReadTar(bytes.NewReader(readFile(o.t, tar)))
 		must(o.t, err)

@@ -229,7 +229,7 @@ func TestRecoverAnOwnersCluster(t *testing.T) {
 	if after := controlPlaneRestarts(t); after != before {
 		t.Errorf("the control plane was restarted:\n%s\n%s", before, after)
 	}
-	recoverWith(t, snapshot+" "+allBySSH+" --yes --override-owner", 0)
+	recoverWith(t, snapshot+" "+allBySSH+" --yes --overrule owner", 0)
 	waitReady(t)
 	recoverWith(t, "status --ssh root@{node}", 0)
 	wantRecovered(t, recoverWith(t, "undo --ssh root@{node} --yes", 0).stdout)

@@ -157,7 +157,7 @@ func (a approach) past(t *testing.T) {
 }
 
 func (a approach) upkeep(t *testing.T) {
-	a.run(t, fmt.Sprint("compact --revision ", revisionOf(t, "lease", "-n", "kube-node-lease", "node0")))
+	a.run(t, fmt.Sprint("compact --until rev:", revisionOf(t, "lease", "-n", "kube-node-lease", "node0")))
 	a.run(t, "defrag --settle 1s")
 	a.run(t, "alarm list")
 

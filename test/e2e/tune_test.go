@@ -225,10 +225,11 @@ func TestTuneApplyToTheOnlyMember(t *testing.T) {
 	before := manifests(t)[0]
 	const broken = "--apply --yes --set log-outputs=/no/such/etcd.log --give-up-after 40s"
 	tuneWith(t, broken, 1).wantStderr(t, "it has only one", "--overrule outage")
-	tuneWith(t, broken+" --force", 1).wantStderr(t, "did not start", "it has its old manifest again")
+	tuneWith(t, broken+" --overrule outage", 1).wantStderr(t, "did not start", "it has its old manifest again")
 	if manifests(t)[0] != before {
 		t.Error("the manifest was changed")
 	}
 	waitReady(t)
-	tuneWith(t, "--apply --yes --force --set snapshot-count=5000", 0).wantStdout(t, "- --snapshot-count=10000", "+ --snapshot-count=5000", "ok: 1 of 1 members")
+	tuneWith(t, "--apply --yes --overrule outage --set snapshot-count=5000", 0).wantStdout(t, "- --snapshot-count=10000", "+ --snapshot-count=5000",
+		"ok: 1 of 1 members")
 }

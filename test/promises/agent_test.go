@@ -88,7 +88,7 @@ func checkNodeFiles(t *testing.T, release string) {
 		Node    string
 		LeftOut []nodefiles.Omission
 	}
-	got := decode[exported](t, run(t, "export -o json --node-files files.tar"+fromAgent))[0]
+	got := decode[exported](t, run(t, "export -o json --node-files-out files.tar"+fromAgent))[0]
 	if want := (exported{"node0", []nodefiles.Omission{{Path: "/srv/k8s/audit.yaml", Why: nodefiles.Missing}}}); !cmp.Equal(got, want) {
 		t.Errorf("export says %+v, want %+v", got, want)
 	}

@@ -94,11 +94,11 @@ func TestReleasedArchives(t *testing.T) {
 func TestReleasedTimes(t *testing.T) {
 	enterArchives(t, "3f9c6bb")
 	recorded := read(t, "changes.jsonl")
-	checkContains(t, run(t, "tail --archive plain --from 1 -o json"), recorded)
+	checkContains(t, run(t, "tail --archive plain --since 1 -o json"), recorded)
 	changes, states := decode[struct{ Time time.Time }](t, recorded), decode[state](t, read(t, "states.jsonl"))
 	// Nothing was written for a minute before the last change.
 	at := changes[len(changes)-1].Time.Add(-30 * time.Second)
-	run(t, "export --archive plain -f then.db --to-time "+at.Format(time.RFC3339))
+	run(t, "export --archive plain -f then.db --at "+at.Format(time.RFC3339))
 	checkDatabase(t, "then.db", states[len(states)-2])
 }
 

@@ -53,7 +53,7 @@ func TestReleasedArchivesCanGetNodeFiles(t *testing.T) {
 
 	for flags, want := range map[string]string{"--latest": "node1 24h0m0s", "--node=node0": "node0 48h0m0s", "--at=60h": "node0 72h0m0s"} {
 		name := filepath.Join(t.TempDir(), "files.tgz")
-		run(t, "export --archive fork --identity archive-key.txt --node-files "+name+" "+flags)
+		run(t, "export --archive fork --identity archive-key.txt --node-files-out "+name+" "+flags)
 		set, err := nodefiles.ReadTar(strings.NewReader(string(read(t, name))))
 		if err != nil {
 			t.Fatal(err)
@@ -71,13 +71,13 @@ func TestNodeFilesThatCommandsRefuse(t *testing.T) {
 	enterArchives(t, "3f9c6bb")
 	storeFiles(t, "only", "node0", time.Hour)
 	run(t, "keygen -f other.txt")
-	const export = "export --identity archive-key.txt --archive only --node-files "
+	const export = "export --identity archive-key.txt --archive only --node-files-out "
 	for line, says := range map[string]string{
 		"backups --archive only": "the files of 1 node, but no backup",
 		"verify --archive only":  "backup",
 		"export --archive only --identity archive-key.txt --latest -f out": "backup",
-		"export --archive only --identity other.txt --node-files out":      "another key",
-		"export --archive plain --node-files out":                          "has no node files",
+		"export --archive only --identity other.txt --node-files-out out":  "another key",
+		"export --archive plain --node-files-out out":                      "has no node files",
 		export + "out --node node7":                                        "use one of node0",
 		export + "out --at 2h":                                             "later than --at",
 		export + "out -f snapshot.db":                                      "can't be combined",

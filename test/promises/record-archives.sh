@@ -50,7 +50,7 @@ stop "${writers[@]}"
 states 5 >states-after-fork.jsonl
 
 "$program" verify --archive signed --identity archive-key.txt --trusted-writer writer.pub --deep
-"$program" tail --archive plain --from 1 -o json >changes.jsonl
+"$program" tail --archive plain --since 1 -o json >changes.jsonl
 for archive in plain encrypted signed fork; do
 	"$program" backups --archive $archive -o json >$archive.json
 done

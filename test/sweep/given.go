@@ -175,7 +175,7 @@ func Copy(w *World) {
 func Agent(w *World) {
 	set := agent.DaemonSet(agent.Options{
 		Namespace: metav1.NamespaceSystem, Name: "kubectl-etcd-agent", Image: "image", Port: agent.DefaultPort,
-		Args: []string{"--archive", "{store}", "--archive-name", "prod", "--archive-etcd", "main", "--no-encryption", "--node-files=false"},
+		Args: []string{"--archive", "{store}", "--archive-name", "prod", "--archive-etcd", "main", "--no-encryption", "--store-node-files=false"},
 	})
 	w.Put(set)
 	w.Report = agent.Report{

@@ -28,7 +28,7 @@ func NodeSituations() []NodeSituation {
 	)
 	passes := []Scenario{{Line: here, Shows: "the backup is intact.*members +node0.*nothing was changed"}}
 	return []NodeSituation{
-		{Name: "one node", Scenarios: append(passes, Scenario{Line: apply + "--dry-run --force", Shows: "snapshot-count.*ClusterConfiguration"})},
+		{Name: "one node", Scenarios: append(passes, Scenario{Line: apply + "--dry-run --overrule outage", Shows: "snapshot-count.*ClusterConfiguration"})},
 		{Name: "kubespray", Layout: "kubespray", Scenarios: []Scenario{{Line: here, Shows: "the backup is intact.*nothing was changed"}}},
 		{Name: "k3s", Layout: "k3s", Scenarios: passes},
 		{Name: "another CA", Given: rootCA + " | etcdctl put /registry/configmaps/kube-system/kube-root-ca.crt" + snapshot, Scenarios: []Scenario{
@@ -58,7 +58,7 @@ func NodeSituations() []NodeSituation {
 			{Line: "recover old.db --rebuild --node-files files.tgz --dry-run --ssh root@node1", Code: 7, Shows: "still answers", Guard: true},
 		}},
 		{Name: "restart", Done: "grep -q snapshot-count=$RUN /etc/kubernetes/manifests/etcd.yaml", OnlyCalls: true, Scenarios: []Scenario{
-			{Line: apply + "--force --yes", Shows: "1 of 1 members have", Writes: true},
+			{Line: apply + "--overrule outage --yes", Shows: "1 of 1 members have", Writes: true},
 		}},
 		{Name: "recovery", Before: "etcdctl put later a", Done: `left=$(etcdctl get later) && [ -z "$left" ]`, OnlyCalls: true, Scenarios: []Scenario{
 			{Line: "recover old.db --yes --ssh $NODES", Shows: "the old data is kept", Writes: true},

@@ -64,7 +64,7 @@
 {{- if and (eq .Values.etcd.name "main") (hasPrefix "/etc/kubernetes/pki/etcd/" .Values.etcd.ca) (not (include "agent.external" .)) (not .Values.noEncryption) }}true{{ end }}
 {{- end }}
 
-{{/* agent.nodeFiles is the value of --node-files: true, false, or empty if nobody has decided. It is true by default only
+{{/* agent.nodeFiles is the value of --store-node-files: true, false, or empty if nobody has decided. It is true by default only
 if the cluster is seen to have no such agents yet. Without a cluster, lookup returns nothing, not even an empty list. */}}
 {{- define "agent.nodeFiles" -}}
 {{- $files := .Values.nodeFiles | default dict }}
@@ -76,11 +76,12 @@ if the cluster is seen to have no such agents yet. Without a cluster, lookup ret
 {{- else }}
   {{- $installed := lookup "apps/v1" "DaemonSet" .Release.Namespace .Release.Name }}
   {{- range dig "spec" "template" "spec" "containers" list $installed }}
-    {{- $args := .args | default list }}
-    {{- if and (has "--node-files=true" $args) (has "--node-files-recipient" $args) }}
+    {{- $args := list }}
+    {{- range .args }}{{ $args = append $args (regexReplaceAll "^--node-files=" . "--store-node-files=") }}{{ end }}{{/* its earlier name */}}
+    {{- if and (has "--store-node-files=true" $args) (has "--node-files-recipient" $args) }}
       {{- fail "nodeFiles.recipients is missing, and the installed agents have it: set it again, or set nodeFiles.enabled=true to encrypt the CA keys for recipients" }}
     {{- end }}
-    {{- range $args }}{{ if hasPrefix "--node-files=" . }}{{ trimPrefix "--node-files=" . }}{{ end }}{{ end }}
+    {{- range $args }}{{ if hasPrefix "--store-node-files=" . }}{{ trimPrefix "--store-node-files=" . }}{{ end }}{{ end }}
   {{- end }}
   {{- if not (lookup "apps/v1" "DaemonSet" .Release.Namespace "") }}
     {{- if include "agent.mayStoreFiles" . }}

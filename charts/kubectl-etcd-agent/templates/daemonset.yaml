@@ -26,12 +26,12 @@
 {{- end }}
 {{- with $keep.maxSize }}{{ $args = concat $args (list "--max-size" .) }}{{ end }}
 {{- if $keep.all }}{{ $args = append $args "--keep-all" }}{{ end }}
-{{- with $nodeFiles }}{{ $args = append $args (print "--node-files=" .) }}{{ end }}
+{{- with $nodeFiles }}{{ $args = append $args (print "--store-node-files=" .) }}{{ end }}
 {{- range ($v.nodeFiles | default dict).recipients }}{{ $args = concat $args (list "--node-files-recipient" (trim .)) }}{{ end }}
 {{- if $nodePaths }}{{ $args = concat $args (list "--node-files-root" "/node") }}{{ end }}
 {{- if $v.signKeySecret }}{{ $args = concat $args (list "--sign-key" "/writer-key/sign-key") }}{{ end }}
 {{- include "agent.checkUpgrade" (dict "root" . "args" $args) }}
-{{- if $v.storeCA }}{{ $args = concat $args (list "--ca-file" "/store-ca/ca.crt") }}{{ end -}}
+{{- if $v.storeCA }}{{ $args = concat $args (list "--store-ca" "/store-ca/ca.crt") }}{{ end -}}
 
 apiVersion: apps/v1
 kind: DaemonSet

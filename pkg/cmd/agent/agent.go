@@ -89,6 +89,18 @@ func (o *agentOptions) addAgentFlags(flags *pflag.FlagSet) {
 	o.files.addFlags(flags)
 }
 
+// addBackupFlags adds the flags of backup --follow, except for some.
+func (o *agentOptions) addBackupFlags(flags *pflag.FlagSet, except ...string) {
+	all := pflag.NewFlagSet("backup", pflag.ContinueOnError)
+	o.AddArchiveFlags(all)
+	all.VisitAll(func(f *pflag.Flag) {
+		if !slices.Contains(except, f.Name) {
+			f.Usage = strings.TrimPrefix(f.Usage, "with --follow: ")
+			flags.AddFlag(f)
+		}
+	})
+}
+
 func (o *agentOptions) addAgentName(flags *pflag.FlagSet) {
 	flags.StringVar(&o.name, "agent-name", agentName, "`NAME` of the agents' DaemonSet")
 	flags.StringVar(&o.space, "agent-namespace", "kube-system", "`NAMESPACE` of the agents")

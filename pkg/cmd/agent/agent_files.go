@@ -31,7 +31,7 @@ type agentFiles struct {
 	folders    []string
 	dropped    []string // keys of --drop-recipient
 
-	value  string // of the pods' --node-files: true, false, or empty if nobody has decided
+	value  string // of the pods' --store-node-files: true, false, or empty if nobody has decided
 	mounts []agent.FileMount
 	// notice or warning says why the files are not stored, unless the user has asked for that.
 	notice  command.Text
@@ -41,7 +41,6 @@ type agentFiles struct {
 func (f *agentFiles) addFlags(flags *pflag.FlagSet) {
 	f.flags = flags
 	flags.BoolVar(&f.wanted, "store-node-files", true, "store each node's keys and manifests, for a rebuild; installed agents keep their setting")
-	cli.AddSpelling(flags, "store-node-files", "node-files")
 	flags.StringArrayVar(&f.recipients, "node-files-recipient", nil, "encrypt the node files for this public `KEY`, or a file of keys, instead of --recipient")
 	flags.StringArrayVar(&f.folders, "node-files-folder", nil, "one more `FOLDER` in which the agents may read files that static pods need")
 }
@@ -90,7 +89,7 @@ func badFilesRecipient(err error) error {
 func (f *agentFiles) choose(cluster discover.Cluster, installed *corev1.PodSpec, plain bool) error {
 	flag, was := f.given(), ""
 	if installed != nil {
-		was = agent.Flag(*installed, "--node-files")
+		was = agent.Flag(*installed, "--store-node-files")
 		f.recipients = slices.Concat(agent.Flags(*installed, "--node-files-recipient"), f.recipients)
 	}
 	all := keysOf(f.recipients)
@@ -171,7 +170,7 @@ func (o *agentOptions) completeFiles(ctx context.Context, cluster discover.Clust
 // args returns the arguments of the agents. They keep the recipients while the files are off, for when they are on again.
 func (f *agentFiles) args() (args []string) {
 	if f.value != "" {
-		args = append(args, "--node-files="+f.value)
+		args = append(args, "--store-node-files="+f.value)
 	}
 	for _, key := range f.recipients {
 		args = append(args, "--node-files-recipient", key)

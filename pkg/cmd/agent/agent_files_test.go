@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,8 +15,7 @@ func TestNodeFilesAreChosen(t *testing.T) {
 	kubeadm := discover.Cluster{Name: "main", Distro: "kubeadm", ControlPlane: true}
 	events, rke2, managed := kubeadm, kubeadm, kubeadm
 	events.Name, rke2.Distro, managed.Owner.Managed = "events", "rke2", true
-	podFlag := regexp.MustCompile(`--node-files(=| |$)`) // the pods keep the name that older agents know
-	const on, off, older = "--node-files=true", "--node-files=false", "run"
+	const on, off, older = "--store-node-files=true", "--store-node-files=false", "run"
 	for _, test := range []struct {
 		cluster          discover.Cluster
 		flags, installed string
@@ -28,9 +26,11 @@ func TestNodeFilesAreChosen(t *testing.T) {
 		{cluster: kubeadm, flags: off, args: off},
 		{cluster: kubeadm, installed: on, args: on},
 		{cluster: kubeadm, installed: off, args: off},
+		{cluster: kubeadm, installed: "--node-files=true", args: on}, // as 14088875 wrote it
+		{cluster: kubeadm, installed: "--node-files=false", args: off},
 		{cluster: kubeadm, installed: older, says: "the installed agents don't store"},
 		{cluster: kubeadm, installed: older, flags: off, args: off},
-		{cluster: kubeadm, installed: off, flags: "--node-files", args: on},
+		{cluster: kubeadm, installed: off, flags: "--store-node-files", args: on},
 		{cluster: kubeadm, installed: older, flags: "--node-files-recipient age1new", args: on + " --node-files-recipient age1new"},
 		{
 			cluster: kubeadm, installed: on + " --node-files-recipient age1old", flags: "--node-files-recipient age1new",
@@ -54,7 +54,7 @@ func TestNodeFilesAreChosen(t *testing.T) {
 	} {
 		var f agentFiles
 		f.addFlags(pflag.NewFlagSet("", pflag.ContinueOnError))
-		if err := f.flags.Parse(strings.Fields(podFlag.ReplaceAllString(test.flags, "--store-node-files$1"))); err != nil {
+		if err := f.flags.Parse(strings.Fields(test.flags)); err != nil {
 			t.Fatal(err)
 		}
 		var installed *corev1.PodSpec

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -80,16 +79,10 @@ func (o *installOptions) command() *cobra.Command {
 	o.flags.BoolVar(&o.sign, "sign", true, "sign the backups; an archive that is not signed yet needs this flag")
 	o.flags.BoolVar(&o.copyProxy, "copy-proxy", false, "give the agents your proxy for the store (HTTPS_PROXY)")
 	o.flags.BoolVar(&o.untried, "skip-store-check", false, "don't use the store from this machine, because only the nodes can reach it")
-	o.flags.BoolVar(&o.force, "force", false, "go on although Argo CD or Flux manages the agent, or Cluster API would replace the nodes that get a copy")
+	cli.AddCheck(o.flags, &o.force, rerun.Owner, "Argo CD, Flux or Cluster API would undo it")
 	o.addDefrag(o.flags, "add a CronJob that defragments the members that need it")
-	settings := pflag.NewFlagSet("backup", pflag.ContinueOnError)
-	o.AddArchiveFlags(settings)
-	settings.VisitAll(func(f *pflag.Flag) {
-		if f.Usage = strings.TrimPrefix(f.Usage, "with --follow: "); !slices.Contains([]string{"follow", "dry-run", "scratch-dir", "cluster-uid"}, f.Name) {
-			o.flags.AddFlag(f)
-		}
-	})
-	o.AddFlags(o.flags)
+	o.addBackupFlags(o.flags, "follow", "dry-run", "scratch-dir", "cluster-uid")
+	o.AddSomeFlags(o.flags, findFlags+" helper-image program")
 	declareInstall(o.Session, c)
 	return c
 }
@@ -110,7 +103,7 @@ func (o *installOptions) complete(args []string) error {
 	if o.copyCredentials && (o.envFrom != "" || o.serviceAccount != "") {
 		return cli.AgainWithout(cli.Usagef("--copy-credentials can't be combined with --env-from or --service-account: leave out one"), "--copy-credentials", "--yes")
 	}
-	return completeInCluster(&o.Target)
+	return o.Target.Complete(nil)
 }
 
 func (o *installOptions) run(ctx context.Context) (err error) {
@@ -167,7 +160,7 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 		if ctx.Err() != nil {
 			o.NoticeWrapped("note: the nodes may already have the program, and agents may run. Run this again to finish")
 		}
-		return site.explain(err)
+		return site.explain(err, o.HintFlags)
 	}
 	o.key.addLocation(o.Session)
 	return o.print(site, result)

@@ -8,10 +8,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -78,10 +76,9 @@ func newAgentManifestCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.sharedFolder, "shared-folder", false, "run an agent on each node, because all share the archive's folder")
 	o.addAgentFlags(flags)
 	o.addDefrag(flags, "print a CronJob that defragments etcd, instead of the backup agent")
-	o.AddArchiveFlags(flags)
+	o.addBackupFlags(flags, "dry-run", "scratch-dir")
 	flags.Lookup("follow").Hidden = true // an agent always follows
-	flags.VisitAll(func(f *pflag.Flag) { f.Usage = strings.TrimPrefix(f.Usage, "with --follow: ") })
-	o.AddFlags(flags)
+	o.AddSomeFlags(flags, findFlags)
 	declareManifest(s, c)
 	return c
 }
@@ -93,7 +90,6 @@ func (o *manifestOptions) complete(args []string) (err error) {
 	if err := o.Target.Complete(args); err != nil { // not that of backup
 		return err
 	}
-	o.URLs, o.OnNode = nil, false // the agents' etcd is always found through Kubernetes
 	if err := o.completeAgent(); err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func gitOpsOf(i agent.Installed) (tool string) {
 	return tool
 }
 
-// respectGitOps refuses to change an agent that a tool would change back. With --force, it returns a warning instead.
+// respectGitOps refuses to change an agent that a tool would change back. With --overrule owner, it returns a warning instead.
 func (o *agentOptions) respectGitOps(i agent.Installed) (warnings []warning.Warning, err error) {
 	tool := gitOpsOf(i)
 	switch {
@@ -34,7 +34,7 @@ func (o *agentOptions) respectGitOps(i agent.Installed) (warnings []warning.Warn
 	}
 	return nil, cli.WithHints(fmt.Errorf("%s manages the agent %s/%s, and would undo this change", tool, i.Namespace, i.Name),
 		command.Textf("change or remove the agent in the repository that %s reads", tool),
-		command.Textf("if %s no longer manages it: %s", tool, rerun.Add("--force")))
+		command.Textf("if %s no longer manages it: %s", tool, rerun.Overrule(rerun.Owner)))
 }
 
 const replacesNodes = "Cluster API replaces the control plane nodes at each upgrade"
@@ -48,7 +48,7 @@ func (o *installOptions) respectClusterAPI(site *agentSite, pods agent.Options) 
 	case pods.Image == "" && !o.force && site.installed.Options().Program == "":
 		return cli.WithHints(fmt.Errorf("%s, and the backup would stop then: new nodes have no copy of this program", replacesNodes),
 			command.Textf("use an image that contains kubectl-etcd: %s", rerun.Set("--image", rerun.Image).Without("--program")),
-			command.Textf("or copy it anyway, and install again after each upgrade: %s", rerun.Add("--force")))
+			command.Textf("or copy it anyway, and install again after each upgrade: %s", rerun.Overrule(rerun.Owner)))
 	case pods.Image == "":
 		site.warnings = append(site.warnings, warning.Advisory("%s, and new nodes have no copy of this program: run this again after each upgrade, or use --image",
 			replacesNodes))

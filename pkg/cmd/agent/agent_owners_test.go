@@ -28,7 +28,7 @@ func TestGitOpsOwnsItsAgent(t *testing.T) {
 				t.Errorf("%v: %v", test.meta, err)
 			}
 			if warnings, err := (&agentOptions{force: true}).respectGitOps(installed); err != nil || (warnings == nil) != (test.tool == "") {
-				t.Errorf("%v, with --force: %q, %v", test.meta, warnings, err)
+				t.Errorf("%v, with --overrule owner: %q, %v", test.meta, warnings, err)
 			}
 		}
 	}
@@ -41,12 +41,12 @@ func TestNodesThatAreReplaced(t *testing.T) {
 		refused               bool
 		warnings              int
 	}{
-		"an image":                {pods: agent.Options{Image: "x"}},
-		"a copy":                  {refused: true},
-		"a copy with --force":     {force: true, warnings: 1},
-		"a copy after an upgrade": {upgraded: true, warnings: 1},
-		"a folder":                {pods: agent.Options{Image: "x", Folder: "/mnt"}, warnings: 1},
-		"nodes that stay":         {pods: agent.Options{Node: "a"}, stay: true},
+		"an image":                     {pods: agent.Options{Image: "x"}},
+		"a copy":                       {refused: true},
+		"a copy with --overrule owner": {force: true, warnings: 1},
+		"a copy after an upgrade":      {upgraded: true, warnings: 1},
+		"a folder":                     {pods: agent.Options{Image: "x", Folder: "/mnt"}, warnings: 1},
+		"nodes that stay":              {pods: agent.Options{Node: "a"}, stay: true},
 	} {
 		o, site := &installOptions{agentOptions: agentOptions{force: test.force}}, &agentSite{}
 		site.nodes.Replaced = !test.stay

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent/daemon"
@@ -55,10 +56,12 @@ func newAgentRunCommand(s *cli.Session) *cobra.Command {
 	o.AddArchiveFlags(c.Flags())
 	c.Flags().StringVar(&o.SignKey, "sign-key", "", "sign backups with this private key `FILE`")
 	c.Flags().BoolVar(&o.nodeFiles, "store-node-files", false, "store this node's keys and manifests")
-	cli.AddSpelling(c.Flags(), "store-node-files", "node-files")
 	c.Flags().StringArrayVar(&o.filesFor, "node-files-recipient", nil, "encrypt the node files for this public `KEY`, instead of --recipient")
 	c.Flags().StringVar(&o.filesRoot, "node-files-root", "/", "`FOLDER` below which the node's paths are mounted")
 	o.AddFlags(c.Flags())
+	c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName { // a new image may get the arguments of an old install
+		return pflag.NormalizedName(agent.FlagName(name))
+	})
 	declareRun(s, c)
 	return c
 }

@@ -46,14 +46,6 @@ type withApps struct {
 
 func (c withApps) AppsV1() appsclient.AppsV1Interface { return c.apps }
 
-// completeInCluster is complete for commands that need Kubernetes.
-func completeInCluster(t *cli.Target) error {
-	if len(t.Endpoints) > 0 || t.OnNode {
-		return cli.AgainWithout(cli.Usagef("the agent is managed through Kubernetes: leave out --endpoints and --on-node"), "--endpoints", "--on-node", "--yes")
-	}
-	return t.Complete(nil)
-}
-
 // openSite finds the etcd that the flags name, and its agent. Unless the flags name the agent, it is the installed one.
 func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*agentSite, error) {
 	cluster, k, err := agentsCluster(ctx, &o.Target)
@@ -149,15 +141,17 @@ func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) 
 }
 
 // explain adds the next steps to an error of Install or Uninstall.
-func (s *agentSite) explain(err error) error {
+func (s *agentSite) explain(err error, flags command.Flags) error {
 	switch {
 	case errors.Is(err, relay.ErrNotStarted):
 		return cli.WithHint(err, "choose an image with cat and nsenter that the nodes can pull: %s", rerun.Set("--helper-image", rerun.Image))
 	case errors.Is(err, agent.ErrNotStarted), errors.Is(err, agent.ErrNotReadBack):
+		command.ReplaceFlags(&flags.Cluster, "program") // uninstall copies none
+		uninstall := command.Textf("%s", command.New(command.Kubernetes, "agent", "uninstall")).With(flags)
 		return cli.WithHints(err, command.Textf("read their logs: kubectl logs --prefix -n %s -l %s",
 			command.Quote(s.installed.Namespace), command.Quote("app.kubernetes.io/instance="+s.installed.Name)),
 			command.Textf("the agents keep trying; fix the cause, then run this again: %s", cli.SameAgain),
-			command.Textf("or remove them: %s", command.New(command.Kubernetes, "agent", "uninstall")))
+			command.Textf("or remove them: %s", uninstall))
 	}
 	return err
 }

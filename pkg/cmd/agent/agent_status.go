@@ -44,14 +44,14 @@ func newAgentStatusCommand(s *cli.Session) *cobra.Command {
 		Use: "status", Short: "Show who writes the backup, and how far it is", Long: agentStatusLong, Example: agentStatusExample,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := completeInCluster(&o.Target); err != nil {
+			if err := o.Target.Complete(nil); err != nil {
 				return cli.WithHints(err, command.Textf("on a control plane node, this shows its agent too: %s", command.New(command.Nothing, "status", "--on-node")))
 			}
 			return o.run(c.Context())
 		},
 	}
 	c.Flags().BoolVar(&o.prove, "prove", false, "read the newest backup back now, and compare it with etcd")
-	o.AddFlags(c.Flags())
+	o.AddSomeFlags(c.Flags(), findFlags+" helper-image program")
 	declareInCluster(s, c, "helper-image program prove") // its hints for install get the first two
 	return c
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -31,7 +32,7 @@ func newAgentUninstallCommand(s *cli.Session) *cobra.Command {
 		Use: "uninstall", Short: "Stop the continuous backup; the archive stays", Long: uninstallLong,
 		Example: "  # See what would be removed\n  kubectl etcd agent uninstall --dry-run", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := completeInCluster(&o.Target); err != nil {
+			if err := o.Target.Complete(nil); err != nil {
 				return err
 			}
 			return o.run(c.Context(), c.Flags())
@@ -39,10 +40,10 @@ func newAgentUninstallCommand(s *cli.Session) *cobra.Command {
 	}
 	cli.AddYes(c.Flags(), &o.yes)
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the plan, and change nothing")
-	c.Flags().BoolVar(&o.force, "force", false, "go on although Argo CD or Flux manages the agent")
+	cli.AddCheck(c.Flags(), &o.force, rerun.Owner, "Argo CD, Flux or Cluster API would undo it")
 	o.addAgentName(c.Flags())
-	o.AddFlags(c.Flags())
-	declareInCluster(s, c, "agent-name agent-namespace dry-run force helper-image", cli.Retire(c, "program"))
+	o.AddSomeFlags(c.Flags(), findFlags+" helper-image")
+	declareInCluster(s, c, "agent-name agent-namespace dry-run helper-image overrule=owner")
 	return c
 }
 
@@ -75,7 +76,7 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 		if ctx.Err() != nil {
 			o.NoticeWrapped("note: the backup may have stopped. Run this again to finish, or start the backup again with agent install")
 		}
-		return site.explain(err)
+		return site.explain(err, o.HintFlags)
 	}
 	return o.print(plan, "the agent is removed; the archive stays")
 }

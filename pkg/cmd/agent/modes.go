@@ -12,9 +12,8 @@ import (
 
 // Lists of flags, for a [cli.Mode].
 const (
-	// findFlags lead to etcd's pods. These commands never connect to etcd, so they have no use for certificateFlags.
-	findFlags        = "all-etcd etcd timeout " + cli.KubectlFlags
-	certificateFlags = "all-members cacert cert cert-secret etcd-user helper key node-root relay relay-image"
+	// findFlags lead to etcd's pods. Only "agent run" connects to etcd, and has the other flags of a [cli.Target].
+	findFlags = "all-etcd etcd timeout"
 
 	daemonFlags = "agent-port archive archive-etcd archive-name store-ca every flush keep-all metrics no-encryption store-node-files node-files-recipient " +
 		"prove-every rate recipient spool-max " + backupcmd.RuleFlags
@@ -31,19 +30,18 @@ var (
 
 func perhaps(cli.Line) bool { return true }
 
-// declareInCluster is Declare for a command that calls completeInCluster.
+// declareInCluster is Declare for a command that finds etcd through Kubernetes.
 func declareInCluster(s *cli.Session, c *cobra.Command, always string, modes ...cli.Mode) {
-	s.Declare(c, always+" "+findFlags, append(modes, cli.Retire(c, certificateFlags+" endpoints on-node"), cli.Mode{Refuses: "endpoints on-node"})...)
+	s.Declare(c, always+" "+findFlags+" "+cli.KubectlFlags, modes...)
 }
 
 func declareInstall(s *cli.Session, c *cobra.Command) {
-	declareInCluster(s, c, "agent-name agent-namespace defrag dry-run force helper-image image node sign skip-store-check "+daemonFlags+" "+podFlags,
+	declareInCluster(s, c, "agent-name agent-namespace defrag dry-run helper-image image node overrule=owner sign skip-store-check "+daemonFlags+" "+podFlags,
 		withCronJob, withBucket, withEncryption, cli.Mode{Name: "without --image", On: cli.Without("image"), Uses: "program"})
 }
 
 func declareManifest(s *cli.Session, c *cobra.Command) {
-	s.Declare(c, "agent-name agent-namespace cluster-uid defrag image node "+findFlags,
-		cli.Retire(c, certificateFlags+" dry-run endpoints helper-image on-node program scratch-dir"),
+	declareInCluster(s, c, "agent-name agent-namespace cluster-uid defrag image node",
 		cli.Mode{Name: "with --defrag", On: cli.With("defrag"), Uses: cronJobFlags, Refuses: "archive"},
 		cli.Mode{Name: "without --defrag", On: cli.Without("defrag"), Uses: "follow " + daemonFlags + " " + podFlags},
 		cli.Mode{Name: "with a folder as archive, and without --node", Uses: "shared-folder", On: func(l cli.Line) bool {

@@ -85,8 +85,6 @@ func NewTailCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.SignKey, "sign-key", "", "with --into: sign with this private key `FILE` (or "+cli.SignKeyEnv+")")
 	flags.StringVar(&o.since, "since", "", "start at this `TIME` or revision: 2h (two hours ago), 14:03, 2026-07-25T14:30:00Z")
 	flags.StringVar(&o.until, "until", "", "end at this `TIME` or revision")
-	cli.AddSpelling(flags, "since", "from")
-	cli.AddSpelling(flags, "until", "to")
 	flags.StringSliceVar(&o.resources, "resource", nil, "show only these `RESOURCES`, such as pods,certificates.cert-manager.io")
 	flags.StringVarP(&o.namespace, "namespace", "n", "", "show only objects in this `NAMESPACE`")
 	flags.StringVar(&o.object, "name", "", "show only objects with this `NAME`, or pattern, such as web-*")

@@ -56,7 +56,6 @@ func (f *ArchiveFlags) AddPlace(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Location, "archive", "", "`LOCATION` of the archive: a folder, s3://BUCKET/PREFIX, gs://… or azblob://… (or "+ArchiveEnv+")")
 	flags.StringVar(&f.ArchiveName, "archive-name", "", "`NAME` of the cluster in the archive (default from the kubeconfig; when reading, the only one)")
 	flags.StringVar(&f.CAFile, "store-ca", "", "CA `FILE` of the archive's object store (or "+CAFileEnv+")")
-	AddSpelling(flags, "store-ca", "ca-file")
 }
 
 // AddWriter adds the flags of commands that write to an archive.
@@ -71,7 +70,7 @@ func (f *ArchiveFlags) AddReader(flags *pflag.FlagSet) {
 	f.AddPlace(flags)
 	flags.StringArrayVar(&f.Identities, "identity", nil, "private key `FILE` that decrypts the backup; repeat it for several (or "+IdentityEnv+")")
 	flags.StringArrayVar(&f.Trusted, "trusted-writer", nil, "accept only backups signed with this public `KEY`, or file of keys; repeat it for several (or "+TrustedEnv+")")
-	flags.BoolVar(&f.Unprotected, unprotectedFlag, false, "also read the plain or unsigned objects of an archive that is encrypted or signed")
+	AddCheck(flags, &f.Unprotected, rerun.Unprotected, "plain or unsigned backups may be forged") // it works wherever --trusted-writer does
 	flags.StringVar(&f.Timeline, "timeline", "", "`TIMELINE` to use, if the archive has several (see kubectl etcd backups)")
 }
 
@@ -179,12 +178,9 @@ func archiveAgain(id store.ArchiveID) rerun.Line {
 // SeeDamage lists what is damaged in an archive.
 var SeeDamage = command.New(command.Archive, "verify")
 
-// unprotectedFlag is shown as --overrule unprotected. It works wherever --trusted-writer does.
-const unprotectedFlag = "read-unprotected"
-
 var (
 	unprotectedHint = command.Textf("or, if you know that nobody else could write there, read plain and unsigned backups too: %s",
-		rerun.Add("--read-unprotected").Without("--trusted-writer", "--yes"))
+		rerun.Overrule(rerun.Unprotected).Without("--trusted-writer", "--yes"))
 	newArchiveHint = command.Textf("or begin another archive: %s", rerun.Set("--archive-name", rerun.ArchiveName))
 )
 

@@ -28,9 +28,9 @@ func AddYesToAccess(flags *pflag.FlagSet) {
 	flags.BoolP("yes", "y", false, "use a node's certificate through temporary pods if none is given, without asking")
 }
 
-// acceptYes lets each command that reaches etcd take --yes, so that a script needn't know which of them may ask.
+// acceptYes lets each command that looks for etcd take --yes, so that a script needn't know which of them may ask.
 func acceptYes(c *cobra.Command) {
-	if flags := c.Flags(); flags.Lookup("relay") != nil && flags.Lookup("yes") == nil {
+	if flags := c.Flags(); flags.Lookup("all-etcd") != nil && flags.Lookup("yes") == nil {
 		AddYesToAccess(flags)
 		flags.Lookup("yes").Hidden = true
 	}

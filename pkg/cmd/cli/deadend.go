@@ -126,8 +126,11 @@ func parseLine(root *cobra.Command, line string) (c *cobra.Command, words []stri
 			i++
 			value = rest[i]
 		}
+		if o, ok := f.Value.(*overrule); ok && !o.acceptsAll(value) {
+			return c, []string{line}, false
+		}
 		if !slices.Contains([]string{"output", "color", "verbose"}, f.Name) || value == "patch" || rerun.PlaceholdersIn(value) != nil {
-			flags = append(flags, "--"+ShownName(f)+"="+value)
+			flags = append(flags, "--"+f.Name+"="+value)
 		}
 	}
 	slices.Sort(flags)

@@ -25,12 +25,11 @@
 // refused, or only gets a warning if it is in harmless (pkg/cmd/cli/modes.go). The help shows the
 // modes, and printed commands leave out the connection flags that they don't use.
 //
-// AddSpelling lets an earlier name keep working. Help, errors and corrected commands show only the current one.
-// A switch that turns a check off gets a row in waivers (pkg/cmd/cli/overrule.go), and is then shown as --overrule NAME.
+// A flag has one name. What turns a check off is no flag of its own, but a name in --overrule: see AddCheck.
 //
 // # Corrected commands
 //
-// If the user only has to correct the command that failed, print a rerun.Line: rerun.Add("--force"),
+// If the user only has to correct the command that failed, print a rerun.Line: rerun.Add("--latest"),
 // rerun.Without("--lost"), rerun.Set("--keep", rerun.Duration). A value is a placeholder from
 // pkg/command/rerun/placeholder.go, or rerun.From(&variable) for something that the user typed or the program
 // observed. A string doesn't compile. The program explains each placeholder, and refuses it if it is pasted. A line in

@@ -102,7 +102,7 @@ var causeRules = rules{
 	is(recover.ErrKubelet, "on that node: systemctl start kubelet; then run this again: %s", SameAgain),
 	is(recover.ErrNotAllBack, "start all control plane nodes, then run this again: %s", SameAgain),
 	is(recover.ErrNotLost, "to keep that node, run this: %s; to give it up, switch it off first", rerun.Without("--lost")),
-	is(rollout.ErrSingle, "to restart it anyway: %s", rerun.Add("--force")),
+	is(rollout.ErrSingle, "to restart it anyway: %s", rerun.Overrule(rerun.Outage)),
 	is(rollout.ErrNoSpare, "join a third control plane node first, then run this again: %s", SameAgain),
 	is(rollout.ErrNodes, "name each control plane node once: %s", rerun.Set("--ssh", rerun.Login)).and(command.Textf("if a member's node is gone, see how to replace it: %s", SeeStatus)),
 	is(rollout.ErrUnhealthy, "see what is wrong: %s", SeeStatus).and(command.Textf("when it is fixed, run this again: %s", SameAgain)),
@@ -121,7 +121,8 @@ var causeRules = rules{
 	is(registry.ErrKMS, "only the API server can decrypt these objects; run this without the file: %s", rerun.Without("--encryption-config")),
 	is(restore.ErrAfterLatest, "restore the newest state: %s", rerun.Add("--latest").Without("--at")),
 	is(restore.ErrDatabase, "use the data directory of another member: %s; or restore a backup", otherDataDir),
-	is(snapshot.ErrNoChecksum, "if you have its whole data directory, restore that, which has newer writes; or restore only this database: %s", rerun.Add("--skip-hash-check")),
+	is(snapshot.ErrNoChecksum, "if you have its whole data directory, restore that, which has newer writes; or restore only this database: %s",
+		rerun.Overrule(rerun.NoChecksum)),
 	is(snapshot.ErrTooLarge, "check that you named the right file; if it is a snapshot, unpack it first"),
 	is(snapshot.ErrEncrypted, "pass the private key file of the --recipient that it was written for: %s", rerun.Set("--identity", rerun.File)),
 	is(snapshot.ErrGzip, "unpack your file, then use unpacked.db instead: gunzip <FILE >unpacked.db"),
@@ -230,7 +231,8 @@ var PlainRules = rules{
 	is(restore.ErrRunning, "stop that etcd first; on a kubeadm node: mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/"),
 	is(restore.ErrNoLog, "if etcd ran with --wal-dir, name that folder: %s", rerun.Set("--from-wal-dir", rerun.Dir)).
 		and(command.Textf("or use the data directory of another member: %s", otherDataDir)).
-		and(command.Textf("or give up the newest writes, and restore only its file member/snap/db: %s", command.New(command.Nothing, "restore", "FILE", "--skip-hash-check"))),
+		and(command.Textf("or give up the newest writes, and restore only its file member/snap/db: %s",
+			command.New(command.Nothing, "restore", "FILE", "--overrule", "no-checksum"))),
 	is(backup.ErrSpoolFull, "the archive could not be reached for too long; when it can be reached again, take a new full backup: %s", SameAgain),
 	is(etcd.ErrApart, "name the one to take: %s", FromMember),
 	is(backup.ErrBaseNeeded, "take a full backup: %s", TakeBase),

@@ -52,7 +52,7 @@ func obstacleHints(f Failure) (hints []command.Text) {
 	certain := slices.ContainsFunc(err.Obstacles, func(o nodecheck.Obstacle) bool { return !slices.Contains(nodecheck.Uncertain(), o.Kind) })
 	if !certain && strings.Contains(f.path, " recover") {
 		for _, typed := range f.flags.Typed.Flags { // what was overruled must stay so
-			if typed[0] == "--overrule" {
+			if typed[0] == "--overrule" && !slices.Contains(f.flags.Typed.Checks, typed[1]) {
 				kinds = append(strings.Split(typed[len(typed)-1], ","), kinds...)
 			}
 		}

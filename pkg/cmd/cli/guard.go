@@ -18,7 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// Guard refuses an operation for the findings of status that block it. It is the value of --overrule.
+// Guard refuses an operation for the findings of status that block it.
 type Guard struct {
 	op        health.Operation
 	overruled []string
@@ -84,7 +84,8 @@ func (g *Guard) going(overview etcd.Overview) (goes []etcd.MemberView) {
 // AddFlag makes g guard an operation, and adds --overrule.
 func (g *Guard) AddFlag(flags *pflag.FlagSet, op health.Operation) {
 	g.op = op
-	flags.Var(g, "overrule", "continue despite these `FINDINGS`, at the risk of losing data: "+strings.Join(health.Guards(op), ", "))
+	AddOverruleList(flags, &g.overruled, health.Guards(op),
+		"continue despite these `FINDINGS`, at the risk of losing data: "+strings.Join(health.Guards(op), ", "))
 }
 
 // Watch makes g look at the cluster for an operation that no finding blocks.
@@ -92,22 +93,6 @@ func (g *Guard) Watch(op health.Operation) { g.op = op }
 
 // Only leaves the part of its operation that this run carries out.
 func (g *Guard) Only(op health.Operation) { g.op &= op }
-
-// Set implements [pflag.Value].
-func (g *Guard) Set(list string) error {
-	for id := range strings.SplitSeq(list, ",") {
-		if !slices.Contains(health.Guards(g.op), id) {
-			return fmt.Errorf("use %s", strings.Join(health.Guards(g.op), " or "))
-		}
-		g.overruled = append(g.overruled, id)
-	}
-	return nil
-}
-
-// Type implements [pflag.Value].
-func (g *Guard) Type() string { return "string" }
-
-func (g *Guard) String() string { return strings.Join(g.overruled, ",") }
 
 // Refusals returns why the operation must wait. It prints a warning for each finding that is only a risk, or overruled.
 func (g *Guard) Refusals(ctx context.Context, t *Target, c *connect.Cluster, overview etcd.Overview) (refusals []maintain.Refusal) {

@@ -229,7 +229,7 @@ func writeCommonFlags(s *render.Screen, c *cobra.Command, examples []string) {
 	})
 	WriteSection(s, "Flags", common)
 	s.Line()
-	if relay := target.Lookup("relay"); relay != nil && !relay.Hidden {
+	if target.Lookup("relay") != nil {
 		s.Text(0, "To connect to etcd: --helper, --relay, --cacert --cert --key, --endpoints or --on-node; see "+CommandName+" options", render.Plain)
 	}
 	s.Line(render.Cell{Text: "All flags and details: " + strings.Replace(c.CommandPath(), CommandName, CommandName+" help", 1)})

@@ -32,7 +32,7 @@ func WithHint(err error, format string, values ...any) error {
 // WithHints is WithHint for several steps.
 func WithHints(err error, hints ...command.Text) error { return &HintedError{err, hints} }
 
-// typed returns the command line that the user typed, without secrets, and with each flag under its shown name.
+// typed returns the command line that the user typed, without secrets.
 func typed(c *cobra.Command) command.Line {
 	line := command.Line{Command: strings.Fields(c.CommandPath())[2:], Arguments: slices.Clone(c.Flags().Args())}
 	if dash := c.ArgsLenAtDash(); dash >= 0 {
@@ -42,7 +42,9 @@ func typed(c *cobra.Command) command.Line {
 		line.Arguments = nil
 	}
 	c.Flags().Visit(func(f *pflag.Flag) {
-		if f.Name != "verbose" && ShownName(f) == f.Name && !slices.Contains(secretFlags, f.Name) && !onlyWaives(f) {
+		if o, ok := f.Value.(*overrule); ok {
+			line.Flags, line.Checks = append(line.Flags, o.asTyped()...), o.checks
+		} else if f.Name != "verbose" && !slices.Contains(secretFlags, f.Name) {
 			line.Flags = append(line.Flags, asTyped(f))
 		}
 	})

@@ -17,7 +17,8 @@ import (
 // A Mode is one way in which a command works, with the flags that it uses then. Several modes may be on at once, such as
 // "with an archive" and "with --follow". A given flag that none of them uses is refused, unless it is harmless.
 //
-// A list of flags has their names without dashes, with spaces between them. "n" is kubectl's --namespace.
+// A list of flags has their names without dashes, with spaces between them. "n" is kubectl's --namespace, and
+// "overrule=outage" is one check of [AddCheck].
 type Mode struct {
 	Name string          // completes "it works only …"; without one, no message and no help names the mode
 	On   func(Line) bool // nil means always
@@ -39,7 +40,8 @@ func (m Mode) IsOn(l Line) bool { return m.On == nil || m.On(l) }
 // harmless are the only flags that may be ignored, because the result is the same without them. Any other flag asks for
 // something, and is refused where no mode uses it.
 const harmless = TargetFlags + " " + KubectlFlags + " archive-etcd archive-name identity store-ca" + // the way to something that isn't needed
-	" copy-credentials copy-proxy force no-encryption overrule overwrite shared-folder skip-hash-check" + // consent that isn't needed
+	" copy-credentials copy-proxy no-encryption overwrite shared-folder" + // consent that isn't needed
+	" overrule overrule=no-checksum overrule=other-cluster" + // checks that aren't made
 	" flush output sample scratch-dir spool-max wait" // the settings of work that isn't done
 
 func isHarmless(flag string) bool { return slices.Contains(strings.Fields(harmless), flag) }
@@ -54,22 +56,14 @@ func (s *Session) Declare(c *cobra.Command, always string, modes ...Mode) {
 	}
 	s.modes[c] = append([]Mode{{Uses: always}}, modes...)
 	for i, m := range s.modes[c] {
-		if slices.Contains(m.Flags(), "trusted-writer") && c.Flags().Lookup(unprotectedFlag) != nil {
-			s.modes[c][i].Uses += " " + unprotectedFlag
+		if slices.Contains(m.Flags(), "trusted-writer") && hasCheck(c.Flags(), rerun.Unprotected) {
+			s.modes[c][i].Uses += " overrule=unprotected"
 		}
 	}
 }
 
 // Modes returns what a command has declared. The first mode has the flags that it always uses.
 func (s *Session) Modes(c *cobra.Command) []Mode { return s.modes[c] }
-
-// Retire hides flags that a command has never used, and that scripts may pass. It returns the mode that accounts for them.
-func Retire(c *cobra.Command, flags string) Mode {
-	for name := range strings.FieldsSeq(flags) {
-		c.Flags().Lookup(name).Hidden = true
-	}
-	return Mode{On: func(Line) bool { return false }, Uses: flags}
-}
 
 // A Line is a command line, as far as it decides the modes.
 type Line struct {
@@ -88,6 +82,13 @@ func (l Line) Value(flag string) string { return l.given[flag] }
 
 // add records a flag, unless its value asks for nothing.
 func (l Line) add(f *pflag.Flag, value string) {
+	if o, ok := f.Value.(*overrule); ok {
+		var checks []string
+		checks, value = o.split(value)
+		for _, check := range checks {
+			l.given["overrule="+check] = "true"
+		}
+	}
 	off := f.Value.Type() == "bool" && value == "false" && f.DefValue == "false"
 	if value != "" && !off && (f.Name != "kubeconfig" || value != os.DevNull) {
 		l.given[NameInModes(f)] = value
@@ -99,7 +100,7 @@ func NameInModes(f *pflag.Flag) string {
 	if f.Name == "namespace" && f.Hidden { // a command's own --namespace is that of objects
 		return "n"
 	}
-	return ShownName(f)
+	return f.Name
 }
 
 // With returns the condition that any flag of a list is given.
@@ -168,7 +169,7 @@ func dashed(name string) string {
 	if len(name) == 1 {
 		return "-" + name
 	}
-	return "--" + name
+	return "--" + strings.Replace(name, "=", " ", 1)
 }
 
 // checkModes checks the given flags that no mode uses.
@@ -186,7 +187,7 @@ func (s *Session) refuseOrWarn(line Line, found []unused) error {
 		if !u.refused {
 			continue
 		}
-		m := Usagef("%s can't be used here: %s", overruleOf(s.flags).asGiven(u.list()), u.reason())
+		m := Usagef("%s can't be used here: %s", u.list(), u.reason())
 		if u.enter != nil {
 			return RunThis(m, u.enter(line))
 		}
@@ -217,7 +218,7 @@ func (s *Session) Leave(modes ...Mode) error {
 }
 
 func (s *Session) warnOf(u unused) {
-	s.Warn(warning.Advisory("%s %s ignored: %s", overruleOf(s.flags).asGiven(u.list()), u.number("is", "are"), u.reason()))
+	s.Warn(warning.Advisory("%s %s ignored: %s", u.list(), u.number("is", "are"), u.reason()))
 }
 
 func (u unused) list() string {
@@ -240,7 +241,7 @@ func (u unused) number(one, several string) string {
 }
 
 // trim is [command.Flags.Trim]. It leaves out the flags that lead to etcd or Kubernetes, if a printed command would warn
-// of them, and shows each waiver by its name. It only reads the commands, because any goroutine may print.
+// of them. It only reads the commands, because any goroutine may print.
 func (s *Session) trim(argv []string) []string {
 	var c *cobra.Command
 	var words int
@@ -262,7 +263,7 @@ func (s *Session) trim(argv []string) []string {
 	kept, carried := slices.Clone(argv[:words]), strings.Fields(TargetFlags+" "+KubectlFlags)
 	for i, name := range owners {
 		if !slices.Contains(carried, name) || !slices.Contains(dropped, dashed(name)) {
-			kept = append(kept, overruleOf(c.Flags()).shown(argv[words+i], name)...)
+			kept = append(kept, argv[words+i])
 		}
 	}
 	return kept

@@ -1,126 +1,118 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 )
 
-// A waiver is a switch that turns one check off. Help and printed commands show it as --overrule NAME.
-type waiver struct {
-	commands   string // the last words of the commands in which the switch means this; empty for all
-	flag, name string
-	risk       string
-}
-
-var waivers = []waiver{
-	{"defrag", "force", "outage", "etcd stops answering meanwhile"},
-	{"tune", "force", "outage", "--apply restarts the only member"},
-	{"replace", "force", "running", "the member may still run"},
-	{"disarm", "force", "nearly-full", "a database uses 90% of its quota or more"},
-	{"undelete revert", "force", "other-cluster", "the etcd or backup may not be your kubeconfig's"},
-	{"install uninstall", "force", "owner", "Argo CD, Flux or Cluster API would undo it"},
-	{"", "disarm-corrupt", "corrupt", "the alarm is CORRUPT; first rebuild the damaged member"},
-	{"", "skip-hash-check", "no-checksum", "a copy of member/snap/db has none"},
-	{"", unprotectedFlag, "unprotected", "plain or unsigned backups may be forged"},
-	{"", "override-owner", "owner", "another tool manages this etcd"},
-}
-
-// overrule is the value of --overrule. It sets the switches of waivers, and passes other names on to the command.
+// overrule is the value of --overrule. A name in it is a check with a switch of its own, or belongs to the command's list.
 type overrule struct {
-	flags   *pflag.FlagSet
-	waivers []waiver
-	own     pflag.Value // nil if the command has no further checks
-	passed  []string    // the names that own has got
-	named   []waiver    // those that the user has given by name
+	checks   []string // in the order of the help
+	switches map[string]*bool
+	risks    []string // each check with its risk
+
+	list      *[]string // nil if the command has none
+	listNames []string  // nil if the command checks them itself
+	listUsage string
+
+	given []string
 }
 
-// addOverrule lets --overrule take the place of the switches of c and its commands.
-func addOverrule(c *cobra.Command) {
-	for _, child := range c.Commands() {
-		addOverrule(child)
-	}
-	o := &overrule{flags: c.Flags()}
-	var checks []string
-	for _, w := range waivers {
-		if f := o.flags.Lookup(w.flag); f != nil && (w.commands == "" || slices.Contains(strings.Fields(w.commands), c.Name())) {
-			f.Hidden, o.waivers, checks = true, append(o.waivers, w), append(checks, w.name+" ("+w.risk+")")
-		}
-	}
-	switch f := o.flags.Lookup("overrule"); {
-	case checks == nil:
-	case f == nil:
-		o.flags.Var(o, "overrule", "continue despite these `CHECKS`: "+strings.Join(checks, ", "))
-	default:
-		o.own, f.Value, f.DefValue = f.Value, o, ""
-		f.Usage = strings.Replace(f.Usage, ": ", ": "+strings.Join(checks, ", ")+", ", 1)
-	}
+// AddCheck lets --overrule turn a check off. A [Mode] names it as overrule=CHECK.
+func AddCheck(flags *pflag.FlagSet, off *bool, check rerun.Check, risk string) {
+	f, o := addOverrule(flags)
+	o.checks, o.risks = append(o.checks, string(check)), append(o.risks, fmt.Sprintf("%s (%s)", check, risk))
+	o.switches[string(check)] = off
+	f.Usage = o.usage()
 }
 
-func (o *overrule) Set(list string) error {
-	var names []string
-	for _, w := range o.waivers {
-		names = append(names, w.name)
+// AddOverruleList collects the other names of --overrule in list, and refuses those that are not in names, unless that is
+// nil. usage ends with a colon and the names. A [Mode] names the whole list as overrule.
+func AddOverruleList(flags *pflag.FlagSet, list *[]string, names []string, usage string) {
+	f, o := addOverrule(flags)
+	o.list, o.listNames, o.listUsage = list, names, usage
+	f.Usage = o.usage()
+}
+
+// addOverrule returns the flag --overrule, which it adds if it is missing.
+func addOverrule(flags *pflag.FlagSet) (*pflag.Flag, *overrule) {
+	if f := flags.Lookup("overrule"); f != nil {
+		return f, f.Value.(*overrule)
 	}
-	for name := range strings.SplitSeq(list, ",") {
-		switch at := slices.Index(names, name); {
-		case at >= 0:
-			o.named = append(o.named, o.waivers[at])
-			if err := o.flags.Set(o.waivers[at].flag, "true"); err != nil {
-				return err
-			}
-		case o.own == nil:
-			return fmt.Errorf("use %s", strings.Join(names, " or "))
-		default:
-			o.passed = append(o.passed, name)
-			if err := o.own.Set(name); err != nil {
-				return fmt.Errorf("%w or %s", err, strings.Join(names, " or "))
-			}
+	o := &overrule{switches: map[string]*bool{}}
+	return flags.VarPF(o, "overrule", "", ""), o
+}
+
+// hasCheck reports whether [AddCheck] has added a check.
+func hasCheck(flags *pflag.FlagSet, check rerun.Check) bool {
+	f := flags.Lookup("overrule")
+	return f != nil && slices.Contains(f.Value.(*overrule).checks, string(check))
+}
+
+func (o *overrule) usage() string {
+	if o.list == nil {
+		return "continue despite these `CHECKS`: " + strings.Join(o.risks, ", ")
+	}
+	purpose, names, _ := strings.Cut(o.listUsage, ": ")
+	return purpose + ": " + strings.Join(slices.Concat(o.risks, []string{names}), ", ")
+}
+
+// accepts reports whether the command knows a name.
+func (o *overrule) accepts(name string) bool {
+	takesAny := o.list != nil && o.listNames == nil
+	return takesAny || slices.Contains(o.checks, name) || slices.Contains(o.listNames, name)
+}
+
+// acceptsAll reports whether the command knows each name in a value of the flag.
+func (o *overrule) acceptsAll(value string) bool {
+	return !slices.ContainsFunc(strings.Split(value, ","), func(name string) bool { return !o.accepts(name) })
+}
+
+// Set implements [pflag.Value].
+func (o *overrule) Set(names string) error {
+	for name := range strings.SplitSeq(names, ",") {
+		switch {
+		case !o.accepts(name):
+			return fmt.Errorf("use %s", strings.Join(slices.Concat(o.listNames, o.checks), " or "))
+		case slices.Contains(o.checks, name):
+			*o.switches[name] = true
+		case name != "":
+			*o.list = append(*o.list, name)
 		}
+		o.given = append(o.given, name)
 	}
 	return nil
 }
 
-func (o *overrule) String() string { return strings.Join(o.passed, ",") }
+func (o *overrule) String() string { return strings.Join(o.given, ",") }
 
-func (o *overrule) Type() string {
-	if o.own == nil {
-		return "string"
+// Type implements [pflag.Value].
+func (o *overrule) Type() string { return "string" }
+
+// split returns the checks in a value of the flag, and the rest of the value.
+func (o *overrule) split(value string) (checks []string, rest string) {
+	names := strings.Split(value, ",")
+	for _, check := range o.checks {
+		if slices.Contains(names, check) {
+			checks = append(checks, check)
+		}
 	}
-	return o.own.Type()
+	return checks, strings.Join(slices.DeleteFunc(names, func(name string) bool { return slices.Contains(checks, name) }), ",")
 }
 
-// onlyWaives reports whether f is an --overrule that has done nothing but set switches, which then stand for it.
-func onlyWaives(f *pflag.Flag) bool {
-	o, ok := f.Value.(*overrule)
-	return ok && o.passed == nil
-}
-
-// overruleOf returns the value of --overrule, or one without waivers.
-func overruleOf(flags *pflag.FlagSet) *overrule {
-	var o *overrule
-	if flags != nil && flags.Lookup("overrule") != nil {
-		o, _ = flags.Lookup("overrule").Value.(*overrule)
+// asTyped returns the flag for a corrected command line: once for the list, and once for each check.
+func (o *overrule) asTyped() (flags [][]string) {
+	checks, rest := o.split(o.String())
+	if rest != "" {
+		flags = append(flags, []string{"--overrule", rest})
 	}
-	return cmp.Or(o, &overrule{})
-}
-
-// shown returns a word of a printed command as it is shown. flag is the flag that it belongs to.
-func (o *overrule) shown(word, flag string) []string {
-	if at := slices.IndexFunc(o.waivers, func(w waiver) bool { return w.flag == flag && word == "--"+flag }); at >= 0 {
-		return []string{"--overrule", o.waivers[at].name}
+	for _, check := range checks {
+		flags = append(flags, []string{"--overrule", check})
 	}
-	return []string{word}
-}
-
-// asGiven returns a list of flags in which the switches are spelled as the user has typed them.
-func (o *overrule) asGiven(list string) string {
-	for _, w := range o.named {
-		list = strings.ReplaceAll(list, "--"+w.flag, "--overrule "+w.name)
-	}
-	return list
+	return flags
 }

@@ -40,12 +40,8 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 		Args:              OnlyCommands,
 		RunE:              func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
-			conflict := mergeSpellings(c.Flags())
 			s.flags, s.HintFlags = c.Flags(), s.hintFlagsOf(c.Flags())
 			s.HintFlags.Typed, s.HintFlags.Trim = typed(c), s.trim
-			if conflict != nil {
-				return conflict
-			}
 			if err := refuseEmpty(c); err != nil {
 				return err
 			}
@@ -77,7 +73,6 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 	markArgsErrors(root)
 	widenDurations(root)
 	acceptYes(root)
-	addOverrule(root)
 	return root
 }
 
@@ -123,11 +118,11 @@ func refuseEmpty(c *cobra.Command) error {
 	var err error
 	own := c.LocalNonPersistentFlags() // a copy, which does not record which flags were given
 	c.Flags().Visit(func(f *pflag.Flag) {
-		empty := strings.HasPrefix(f.Value.Type(), "string") && f.Value.String() == "" && !onlyWaives(f)
+		empty := strings.HasPrefix(f.Value.Type(), "string") && f.Value.String() == ""
 		if list, ok := f.Value.(pflag.SliceValue); ok {
 			empty = len(list.GetSlice()) == 0
 		}
-		if empty && err == nil && ShownName(f) == f.Name && own.Lookup(f.Name) != nil {
+		if empty && err == nil && own.Lookup(f.Name) != nil {
 			err = RunThis(Usagef("--%s is empty: give it a value, or leave it out", f.Name), rerun.Set("--"+f.Name, rerun.Any))
 		}
 	})

@@ -79,7 +79,7 @@ func ArchiveArgs(a source.Archive) (argv []string) {
 		}
 	}
 	if a.Unprotected {
-		argv = append(argv, "--"+unprotectedFlag)
+		argv = append(argv, "--overrule", string(rerun.Unprotected))
 	}
 	return argv
 }

@@ -136,7 +136,7 @@ var sourceRules = rules{
 	snapshotsHints,
 	ofType[*source.PackedDirError]("unpack it, then restore the folder that contains the folder member: %s",
 		command.New(command.Nothing, "restore", "--from-data-dir", "DIR")).
-		and(command.Textf("or give up the newest writes, and take only its database: %s", rerun.Add("--skip-hash-check"))),
+		and(command.Textf("or give up the newest writes, and take only its database: %s", rerun.Overrule(rerun.NoChecksum))),
 	is(snapshot.ErrLineEnds, `copy it again without a terminal, or undo the change and use repaired.db: perl -pe 's/\r\n/\n/' <FILE >repaired.db`),
 	is(snapshot.ErrRecoded, "that has lost data, so copy the original again with scp; or write a new snapshot straight to a file: %s",
 		command.New(command.Cluster, "backup")),

@@ -53,7 +53,7 @@ func flagError(c *cobra.Command, err error) error {
 			distance = min(distance, 2)
 		}
 		if distance < best {
-			near, best = ShownName(f), distance
+			near, best = f.Name, distance
 		}
 	})
 	if owners := commandsWith(c.Root(), name); len(owners) > 0 && !strings.HasPrefix(near, name) { // so it is no typing error

@@ -83,6 +83,15 @@ func (t *Target) AddFlags(flags *pflag.FlagSet) {
 	flags.AddFlagSet(own)
 }
 
+// AddSomeFlags is AddFlags for a command that needs only the flags in a list. The others keep their defaults.
+func (t *Target) AddSomeFlags(flags *pflag.FlagSet, names string) {
+	all := pflag.NewFlagSet("target", pflag.ContinueOnError)
+	t.AddFlags(all)
+	for name := range strings.FieldsSeq(names) {
+		flags.AddFlag(all.Lookup(name))
+	}
+}
+
 // AddTimeout adds --timeout.
 func AddTimeout(flags *pflag.FlagSet, timeout *time.Duration) {
 	flags.DurationVar(timeout, "timeout", deadline.Default, "maximum `TIME` to wait for a member's answer; other short waits grow with it")

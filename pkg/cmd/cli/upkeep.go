@@ -27,18 +27,18 @@ type UpkeepFlags struct {
 }
 
 // ConsentFlags are those of [UpkeepFlags.AddConsent], for a [Mode].
-const ConsentFlags = "dry-run override-owner"
+const ConsentFlags = "dry-run overrule=owner"
 
-// AddConsent adds --dry-run, --yes and --override-owner.
+// AddConsent adds --dry-run, --yes and --overrule owner.
 func (f *UpkeepFlags) AddConsent(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.DryRun, "dry-run", false, "show the plan, and change nothing")
 	AddYes(flags, &f.Yes)
 	AddOverrideOwner(flags, &f.overrideOwner)
 }
 
-// AddOverrideOwner adds --override-owner.
+// AddOverrideOwner adds --overrule owner.
 func AddOverrideOwner(flags *pflag.FlagSet, override *bool) {
-	flags.BoolVar(override, "override-owner", false, "continue even if another tool manages this etcd (OpenShift's operator, etcd-manager, …)")
+	AddCheck(flags, override, rerun.Owner, "another tool manages this etcd")
 }
 
 // openToChange prefers the etcdctl in the pods to a node's certificate: that needs a new pod, which a full etcd can't
@@ -63,7 +63,7 @@ func UpkeepAdvice(c discover.Cluster) (how string, only bool) {
 	return cmp.Or(c.Owner.Upkeep, c.Owner.Advice), c.Owner.Managed && !distro.Of(c.Distro).AllowsUpkeep()
 }
 
-// Overridden reports whether the user has given --override-owner.
+// Overridden reports whether the user has given --overrule owner.
 func (f UpkeepFlags) Overridden() bool { return f.overrideOwner }
 
 // errManagedBy returns an error if another tool manages this etcd, or nil.
@@ -80,7 +80,8 @@ func ManagedBy(c discover.Cluster, what string) error {
 	return fmt.Errorf("%s manages etcd %q: use its own procedure to %s it", c.Owner.Kind, c.Name, what)
 }
 
-var OverrideHint = command.Textf("to do it anyway: %s", rerun.Add("--override-owner"))
+// OverrideHint is for an etcd that another tool manages.
+var OverrideHint = command.Textf("to do it anyway: %s", rerun.Overrule(rerun.Owner))
 
 // Place returns the name of the cluster for a confirmation prompt.
 func (t *Target) Place(c *connect.Cluster) string {

@@ -40,9 +40,9 @@ func declareTune(s *cli.Session, c *cobra.Command) {
 		cli.Mode{Name: "without --set and --unset", On: cli.Without("set unset"), Uses: "suggest"},
 		cli.Mode{Name: "without -o patch", On: func(l cli.Line) bool { return l.Value("output") != "patch" }, Uses: "for-version"},
 		cli.Mode{
-			Name: "with --apply", On: cli.With("apply"), Uses: "program", Owns: "dry-run force give-up-after set ssh unset",
+			Name: "with --apply", On: cli.With("apply"), Uses: "program", Owns: "dry-run overrule=outage give-up-after set ssh unset",
 			Enter: func(l cli.Line) rerun.Line {
-				if !l.Has("dry-run force give-up-after set unset") { // --ssh alone asks for no change
+				if !l.Has("dry-run overrule=outage give-up-after set unset") { // --ssh alone asks for no change
 					return rerun.Without("--ssh")
 				}
 				return rerun.Add("--apply").Without("--yes")

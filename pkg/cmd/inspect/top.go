@@ -74,8 +74,6 @@ func NewTopCommand(s *cli.Session) *cobra.Command {
 	flags.IntVar(&o.limit, "limit", 15, "`NUMBER` of rows; 0 shows all")
 	flags.StringVar(&o.since, "since", "", "read an archive from this `TIME` or revision, such as 12h (default the last full backup)")
 	flags.StringVar(&o.until, "until", "", "read an archive up to this `TIME` or revision (default the archive's end)")
-	cli.AddSpelling(flags, "since", "from")
-	cli.AddSpelling(flags, "until", "to")
 	o.AddReader(flags)
 	o.AddScratch(flags)
 	o.AddFlags(flags)

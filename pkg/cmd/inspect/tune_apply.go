@@ -46,7 +46,7 @@ func (f *applyFlags) addApplyFlags(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&f.unset, "unset", nil, "with --apply: `FLAGS` to remove, also from kubeadm's configuration; separate them with commas")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "with --apply: show the changes, but restart nothing")
 	f.guard.AddFlag(flags, health.Restart)
-	flags.BoolVar(&f.force, "force", false, "with --apply: restart the only member, although Kubernetes' API is down meanwhile")
+	cli.AddCheck(flags, &f.force, rerun.Outage, "--apply restarts the only member")
 	flags.DurationVar(&f.giveUpAfter, "give-up-after", 3*time.Minute, "with --apply: `TIME` after which a member that is not back gets its old manifest")
 	f.ssh.AddFlag(flags)
 }
@@ -78,7 +78,8 @@ func (o *tuneOptions) completeApply() error {
 	case !o.apply:
 		return nil
 	case o.simulate != "" || o.forVersion != "" || o.Format.Special != "":
-		return cli.AgainWithout(cli.Usagef("--apply can't be combined with --simulate, --for-version or -o patch"), "--apply", "--set", "--unset", "--dry-run", "--force", "--give-up-after", "--ssh")
+		return cli.AgainWithout(cli.Usagef("--apply can't be combined with --simulate, --for-version or -o patch"),
+			"--apply", "--set", "--unset", "--dry-run", rerun.Outage.Flag(), "--give-up-after", "--ssh")
 	case o.giveUpAfter < shortestWait:
 		return cli.RunThis(cli.Usagef("--give-up-after must be at least %s", shortestWait), rerun.Set("--give-up-after", rerun.Duration))
 	}

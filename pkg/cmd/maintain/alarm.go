@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
@@ -158,13 +159,13 @@ func newAlarmDisarmCommand(s *cli.Session) *cobra.Command {
 		Long: alarmDisarmLong, Example: alarmDisarmExample, Args: cobra.MaximumNArgs(1),
 		RunE: cli.Run(o.Complete, o.run),
 	}
-	c.Flags().BoolVar(&o.plan.Force, "force", false, "disarm NOSPACE even if a database uses 90% of its quota or more")
-	c.Flags().BoolVar(&o.plan.Corrupt, "disarm-corrupt", false, "disarm CORRUPT, too; only after you have rebuilt the damaged member")
+	cli.AddCheck(c.Flags(), &o.plan.Force, rerun.NearlyFull, "a database uses 90% of its quota or more")
+	cli.AddCheck(c.Flags(), &o.plan.Corrupt, rerun.Corrupt, "the alarm is CORRUPT; first rebuild the damaged member")
 	o.AddConsent(c.Flags())
 	o.AddFlags(c.Flags())
 	o.guard.AddFlag(c.Flags(), health.DisarmCorrupt)
-	s.Declare(c, "disarm-corrupt force "+cli.ConsentFlags,
-		append(cli.Connecting("", nil), cli.Mode{Name: "with --overrule corrupt", On: cli.With("disarm-corrupt"), Uses: "overrule"})...)
+	s.Declare(c, "overrule=corrupt overrule=nearly-full "+cli.ConsentFlags,
+		append(cli.Connecting("", nil), cli.Mode{Name: "with --overrule corrupt", On: cli.With("overrule=corrupt"), Uses: "overrule"})...)
 	return c
 }
 

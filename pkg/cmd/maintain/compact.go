@@ -72,8 +72,6 @@ func NewCompactCommand(s *cli.Session) *cobra.Command {
 	}
 	flags := c.Flags()
 	flags.StringVar(&o.until, "until", "", "delete the history before this `TIME` or revision: 14:03, 123456")
-	flags.Int64("revision", 0, "")
-	cli.AddSpelling(flags, "until", "revision")
 	flags.DurationVar(&o.keep, "keep", 0, "delete the history older than this `TIME`, such as 5m")
 	flags.BoolVar(&o.physical, "physical", false, "wait until the database has finished")
 	o.AddConsent(flags)
@@ -145,7 +143,7 @@ func (o *compactOptions) plan(ctx context.Context, c *connect.Cluster) (compacti
 	if err != nil {
 		return done, err
 	}
-	if err := o.moment.CheckUnit(found.Head); err != nil && !o.Given("revision") { // that spelling says what the number is
+	if err := o.moment.CheckUnit(found.Head); err != nil {
 		return done, err
 	}
 	revision := o.moment.Revision()

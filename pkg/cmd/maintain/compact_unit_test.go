@@ -22,7 +22,7 @@ func TestCompactUntilANumberThatMayBeAnAge(t *testing.T) {
 	}{
 		{"--until=30", "30 has no unit", cli.ExitUsage},
 		{"--until=rev:30", "to revision 30", cli.ExitOK},
-		{"--revision=30", "to revision 30", cli.ExitOK},
+		{"--until=rev:30", "to revision 30", cli.ExitOK},
 		{"--until=155", "to revision 155", cli.ExitOK},
 	} {
 		s, out, errOut := clitest.NewSession(nil)

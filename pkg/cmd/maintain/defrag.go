@@ -97,14 +97,15 @@ func NewDefragCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.minQuota, "min-quota-usage", percent(rule.MinQuotaUsage), "with --auto: `SHARE` of the quota from which on a database counts as nearly full")
 	flags.StringVar(&o.diskSpeed, "disk-speed", "", "`SPEED` of the disks per second, such as 200MiB (default from earlier runs, otherwise 20MiB)")
 	flags.DurationVar(&o.plan.MaxPause, "max-pause", 0, "refuse if a member would pause for longer (default half the time of its liveness probe)")
-	flags.BoolVar(&o.plan.Force, "force", false, "allow an outage: defragment even if etcd stops answering meanwhile")
+	cli.AddCheck(flags, &o.plan.Force, rerun.Outage, "etcd stops answering meanwhile")
 	flags.DurationVar(&o.settle, "settle", 36*time.Second, "`TIME` to wait between members, so that Kubernetes' clients can renew their leases")
 	flags.DurationVar(&o.healthyWithin, "healthy-within", time.Minute, "maximum `TIME` for a member to become healthy again")
 	o.AddConsent(flags)
 	o.AddPlace(flags)
 	o.AddFlags(flags)
 	o.guard.AddFlag(flags, health.Defragment|health.Compact)
-	s.Declare(c, "archive auto compact disk-speed force healthy-within max-pause min-fragmentation min-free min-quota-usage overrule settle "+cli.ConsentFlags,
+	s.Declare(c, "archive auto compact disk-speed healthy-within max-pause min-fragmentation min-free min-quota-usage settle "+
+		"overrule overrule=outage "+cli.ConsentFlags,
 		append(cli.Connecting("", nil), cli.Mode{Name: "with --archive", On: cli.NamesArchive, Uses: "archive-name store-ca"})...)
 	return c
 }

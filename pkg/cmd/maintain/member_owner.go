@@ -221,7 +221,7 @@ func straysBeside(next distro.Machine, outsiders []health.ControlNode) (strays [
 func (o *memberChange) changeOf(old *distro.Machine) distro.Change {
 	change := distro.Change{
 		At: time.Now(), Kube: o.KubeFlags(), List: cli.SeeMembers.With(o.HintFlags),
-		Ours: rerun.Add("--override-owner").Without("--dry-run").With(o.HintFlags),
+		Ours: rerun.Overrule(rerun.Owner).Without("--dry-run").With(o.HintFlags),
 	}
 	var next distro.Machine
 	if o.wish.goes {
@@ -243,7 +243,7 @@ func (o *memberChange) changeOf(old *distro.Machine) distro.Change {
 func (o *memberChange) printSteps(system distro.System, c discover.Cluster, change distro.Change) error {
 	if system.Rancher() && change.Old != nil {
 		name := cmp.Or(change.Old.ID, change.Old.Member, o.wish.old)
-		change.Ours = command.New(command.Cluster, "member", "remove", name, "--override-owner").With(o.HintFlags)
+		change.Ours = command.New(command.Cluster, "member", "remove", name, "--overrule", "owner").With(o.HintFlags)
 	}
 	done := membership{Cluster: c.Name, Namespace: c.Namespace, Next: system.MemberSteps(change)}
 	return o.Print(render.Object{Kind: "MemberChange", Name: c.Name, Value: &done}, func(s *render.Screen) {

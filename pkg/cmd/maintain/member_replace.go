@@ -71,12 +71,12 @@ func newMemberReplaceCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.name, "name", "", "`NAME` of the new member (default that of the lost one)")
 	flags.StringSliceVar(&o.peers, "peer-urls", nil, "peer `URL` of the new member (default that in its manifest, or that of the lost one)")
 	flags.BoolVar(&o.join, "kubeadm-join", false, "only remove the member; kubeadm adds the new one when it joins the new machine")
-	flags.BoolVar(&o.how.Force, "force", false, "replace the member even if it still answers")
+	cli.AddCheck(flags, &o.how.Force, rerun.Running, "the member may still run")
 	o.ssh.AddFlag(flags)
 	flags.DurationVar(&o.wait, "wait", 10*time.Minute, "maximum `TIME` for the new member to catch up")
 	o.addFlags(flags)
 	o.guard.AddFlag(c.Flags(), health.ChangeMembers)
-	s.Declare(c, "force overrule ssh "+cli.ConsentFlags, append(cli.Connecting("", func(l cli.Line) bool { return !onlySSH(l) }),
+	s.Declare(c, "overrule overrule=running ssh "+cli.ConsentFlags, append(cli.Connecting("", func(l cli.Line) bool { return !onlySSH(l) }),
 		cli.Mode{Name: "with --ssh", On: cli.With("ssh"), Uses: "etcd-user program timeout wait"},
 		cli.Mode{Name: "without --ssh", On: cli.Without("ssh"), Owns: "kubeadm-join"},
 		cli.Mode{Name: "without --kubeadm-join and --ssh", On: cli.Without("kubeadm-join ssh"), Owns: "name peer-urls"})...)

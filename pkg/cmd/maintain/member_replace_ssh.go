@@ -174,7 +174,7 @@ func (o *memberReplaceOptions) proposeBySSH(ctx context.Context, engine *replace
 	if err != nil {
 		again := rerun.For(rerun.Each(done.names())...) // an old ID is gone
 		if slices.ContainsFunc(report.Done, func(s replace.Step) bool { return s.Action == maintain.ActionRemove }) {
-			again = again.Without("--force")
+			again = again.Without(rerun.Running.Flag())
 		}
 		done.GoOn = again.With(o.HintFlags)
 	}
@@ -198,7 +198,7 @@ func offerSSH(overview etcd.Overview, lost etcd.MemberView) command.Text {
 	}
 	line := rerun.For(rerun.Each(names)...).Set("--ssh", rerun.Login).Without("--on-node", "--node-root")
 	if len(names) > 1 {
-		line = line.Without("--force")
+		line = line.Without(rerun.Running.Flag())
 	}
 	return command.Textf("%s: %s", words, line)
 }

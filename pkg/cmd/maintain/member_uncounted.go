@@ -26,6 +26,6 @@ func (o *memberReplaceOptions) refuseUncounted(ctx context.Context, view etcd.Me
 	}
 	return []maintain.Refusal{{
 		Reason:  view.Name + " was not asked, so it may be running: " + k.Uncounted[0],
-		Instead: command.Textf("if you know that it is lost: %s", rerun.Add("--force")),
+		Instead: command.Textf("if you know that it is lost: %s", rerun.Overrule(rerun.Running)),
 	}}
 }

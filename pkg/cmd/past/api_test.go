@@ -101,8 +101,8 @@ func TestEtcdOfAnotherCluster(t *testing.T) {
 		}
 		s.want(false, role)
 		s.want(true, settings)
-		s.says(0, "undelete clusterrole/reader --force"+atOnce, "the API server is not used")
-		s.says(0, revert+" --force", "is again as it was")
+		s.says(0, "undelete clusterrole/reader --overrule other-cluster"+atOnce, "the API server is not used")
+		s.says(0, revert+" --overrule other-cluster", "is again as it was")
 	}
 
 	s.remove(role)
@@ -132,9 +132,9 @@ func TestEtcdThatCannotBeCompared(t *testing.T) {
 			s.says(1, revert)
 			s.want(false, role)
 			s.want(true, settings)
-			s.says(0, "undelete clusterrole/reader --force"+atOnce, "the API server is not used")
+			s.says(0, "undelete clusterrole/reader --overrule other-cluster"+atOnce, "the API server is not used")
 			if path == list {
-				s.says(0, revert+" --force", "is again as it was")
+				s.says(0, revert+" --overrule other-cluster", "is again as it was")
 			}
 		}
 	}
@@ -162,10 +162,10 @@ func TestKubeconfigThatCannotBeUsed(t *testing.T) {
 		}
 		s.want(false, role)
 		s.says(0, "undelete", "clusterrole reader") // the list needs no guard
-		s.says(0, "undelete clusterrole/reader --force"+atOnce, uncompared)
+		s.says(0, "undelete clusterrole/reader --overrule other-cluster"+atOnce, uncompared)
 	}
 	s.reach = []string{s.reach[0], s.reach[1], "--kubeconfig", good, "--context", "typo"}
-	s.says(1, "undelete cm/a secret/b --force"+atOnce, "read the context's namespace")
+	s.says(1, "undelete cm/a secret/b --overrule other-cluster"+atOnce, "read the context's namespace")
 }
 
 func TestRevertReadsBack(t *testing.T) {

@@ -67,7 +67,6 @@ func NewHistoryCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.status, "status", false, "include changes of only the status")
 	flags.StringVar(&o.since, "since", "", "start at this `TIME` or revision: 1d, 14:03, 2026-07-25T14:30:00Z (default the oldest change)")
 	flags.StringVar(&o.until, "until", "", "end at this `TIME` or revision (default the newest change)")
-	cli.AddSpelling(flags, "since", "from")
 	o.addObject(flags, "snapshot `FILE` to read the changes from; it contains the minutes before it")
 	declareObject(s, c, "namespace since status until")
 	return c

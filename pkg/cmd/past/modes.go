@@ -33,7 +33,7 @@ func declareAt(s *cli.Session, c *cobra.Command) {
 func declareUndelete(s *cli.Session, c *cobra.Command) {
 	declareObject(s, c, "all at dry-run manifest selector since through-api until wait",
 		cli.Mode{Name: "with --manifest", On: cli.With("manifest"), Owns: "recursive"},
-		cli.Mode{Name: "without --through-api", On: cli.Without("through-api"), Uses: "force"},
+		cli.Mode{Name: "without --through-api", On: cli.Without("through-api"), Uses: "overrule=other-cluster"},
 		cli.Mode{Name: "for a type, or without --manifest and -n", Uses: "all-namespaces", On: func(l cli.Line) bool {
 			return len(l.Args) > 0 || !l.Has("manifest namespace")
 		}},

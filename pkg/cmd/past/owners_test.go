@@ -45,7 +45,7 @@ func TestHintsLeadToASnapshotAndToRevert(t *testing.T) {
 	s.put("configmaps/default/a", `/"data": {"k": "new"}`)
 	s.put("configmaps/default/b", `/"status": {"k": "new"}`)
 	s.compact()
-	for _, line := range []string{"undelete cm/gone", "undelete cm/x secret/y", "diff --at 2", "diff cm/a --at 2", "revert cm/a --at 2 --force"} {
+	for _, line := range []string{"undelete cm/gone", "undelete cm/x secret/y", "diff --at 2", "diff cm/a --at 2", "revert cm/a --at 2 --overrule other-cluster"} {
 		s.says(1, line, "--from-file FILE")
 	}
 	s.says(1, "undelete cm/a", "revert configmaps/a -n default --at TIME")

@@ -98,7 +98,8 @@ func TestRevertAdvisesNoDeletionForAnotherCluster(t *testing.T) {
 	at := s.remove(path) - 1
 	s.put(path, another, `/"data": {"address": "new", "color": "red"}`)
 	s.serve(server{uid: "other", fixed: `"address":"new"`})
-	if all := s.says(1, fmt.Sprint("revert cm/settings -n default --force --yes --at ", at), "another cluster's"); strings.Contains(all, "kubectl delete") {
+	if all := s.says(1, fmt.Sprint("revert cm/settings -n default --overrule other-cluster --yes --at ", at), "another cluster's"); strings.Contains(all,
+		"kubectl delete") {
 		t.Error(all)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
@@ -58,7 +59,6 @@ func NewDiffCommand(s *cli.Session) *cobra.Command {
 		Use: "diff [TYPE/NAME] --at TIME", Short: "Compare an object, or all, with an earlier state", Example: diffExample,
 		Long: "Shows what changed in an object since an earlier time. Values of Secrets are not shown.\n\nWithout an object, it lists all that was created, changed or deleted since, in all namespaces or in the one of -n.",
 	})
-	cli.AddSpelling(c.Flags(), "at", "since")
 	declareObject(s, c, "at namespace")
 	return c
 }
@@ -67,14 +67,15 @@ func NewDiffCommand(s *cli.Session) *cobra.Command {
 func NewRevertCommand(s *cli.Session) *cobra.Command {
 	o := &revertOptions{objectOptions: newObjectOptions(s), change: true}
 	o.writes = true
-	c := o.command(&cobra.Command{
+	c := &cobra.Command{
 		Use: "revert TYPE/NAME --at TIME", Short: "Change an object back to its earlier state", Example: revertExample,
 		Long: revertLong,
-	})
+	}
+	cli.AddCheck(c.Flags(), &o.force, rerun.OtherCluster, "the etcd or backup may not be your kubeconfig's")
+	o.command(c)
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the difference, and change nothing")
-	c.Flags().BoolVar(&o.force, "force", false, "take the earlier state even from an etcd or a backup that is not of your kubeconfig's cluster")
 	cli.AddYes(c.Flags(), &o.yes)
-	declareObject(s, c, "at dry-run force namespace")
+	declareObject(s, c, "at dry-run namespace overrule=other-cluster")
 	return c
 }
 
@@ -134,7 +135,7 @@ func (o *revertOptions) checkOwner(ctx context.Context, cluster *connect.Cluster
 		return refuseUncompared(err, revertAnyway)
 	case errors.As(err, new(*url.Error)) && ctx.Err() == nil:
 		return o.needsAPIServer(err, target)
-	default: // --force would not help
+	default: // --overrule other-cluster would not help
 		return err
 	}
 }

@@ -98,9 +98,9 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 	flags.StringVarP(&o.labels, "selector", "l", "", "bring back the deleted objects that had these `LABELS`, such as app=web")
 	flags.BoolVarP(&o.everywhere, "all-namespaces", "A", false, "with --selector or --since: bring back objects in all namespaces")
 	flags.StringVar(&o.at, "at", "", "bring back what existed at this `TIME`: 14:03, 1h, 2026-07-25T14:30:00Z or a revision (default just before the deletion)")
+	cli.AddCheck(flags, &o.force, rerun.OtherCluster, "the etcd or backup may not be your kubeconfig's")
 	o.addObject(flags, earlierFile)
 	flags.BoolVar(&o.throughAPI, "through-api", false, "create the objects through the API server, with new UIDs, instead of writing to etcd")
-	flags.BoolVar(&o.force, "force", false, "write to this etcd even if it is not known to be that of your kubeconfig's cluster")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would come back, and change nothing")
 	cli.AddYes(flags, &o.yes)
 	flags.Lookup("yes").Usage += ", and on removing objects that are stuck in deletion"

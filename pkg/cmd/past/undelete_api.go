@@ -91,7 +91,7 @@ func accessTo(c *connect.Cluster) undelete.Access {
 }
 
 // refuseUncompared returns the error for an etcd that could not be compared with the kubeconfig's cluster. insist says what
-// --force does.
+// --overrule other-cluster does.
 func refuseUncompared(cause error, insist string) error {
 	var hints []command.Text
 	switch hinted, ok := errors.AsType[*cli.HintedError](cause); {
@@ -103,7 +103,7 @@ func refuseUncompared(cause error, insist string) error {
 		other := rerun.Set("--kubeconfig", rerun.File).Without("--context")
 		hints = []command.Text{command.Textf("use a kubeconfig that may get and list namespaces: %s", other)}
 	}
-	hints = append(hints, command.Textf("%s: %s", insist, rerun.Add("--force").Without("--yes")))
+	hints = append(hints, command.Textf("%s: %s", insist, rerun.Overrule(rerun.OtherCluster).Without("--yes")))
 	return cli.WithHints(fmt.Errorf("nothing was changed, because %s: %w", uncompared, cause), hints...)
 }
 
@@ -116,9 +116,10 @@ func askOwner(ctx context.Context, api undelete.API, c *connect.Cluster, live pa
 
 var otherKubeconfig = command.Textf("use the etcd and the kubeconfig of one cluster: %s", rerun.Set("--kubeconfig", rerun.File).Without("--context", "--cluster", "--server"))
 
-// refuseOther returns the error for data that is not of the kubeconfig's cluster. insist says what --force does.
+// refuseOther returns the error for data that is not of the kubeconfig's cluster. insist says what --overrule other-cluster does.
 func refuseOther(cause error, insist string) error {
-	return cli.WithHints(fmt.Errorf("%w; nothing was changed", cause), otherKubeconfig, command.Textf("%s: %s", insist, rerun.Add("--force").Without("--yes")))
+	return cli.WithHints(fmt.Errorf("%w; nothing was changed", cause), otherKubeconfig,
+		command.Textf("%s: %s", insist, rerun.Overrule(rerun.OtherCluster).Without("--yes")))
 }
 
 // coreAPI returns a client for namespaces, volumes, ConfigMaps and Events.

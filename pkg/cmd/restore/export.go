@@ -113,7 +113,6 @@ func NewExportCommand(s *cli.Session) *cobra.Command {
 	c.Flags().StringArrayVar(&o.Recipients, "recipient", nil, "encrypt with this public `KEY`, or file of keys; repeat it for several (or "+cli.RecipientEnv+")")
 	c.Flags().BoolVar(&o.NoEncryption, "no-encryption", false, "write plain text, even if the name ends in .age or "+cli.RecipientEnv+" is set")
 	c.Flags().StringVar(&o.ScratchDir, "scratch-dir", "", "`DIR` for temporary files, such as the snapshot before it is encrypted (default the user's cache)")
-	cli.AddSpelling(c.Flags(), "node-files-out", "node-files")
 	cli.TakeArgumentAs(c, func(arg string) string { return exportFlagFor(arg, c.Flags().Changed) })
 	declareExport(s, c)
 	return c

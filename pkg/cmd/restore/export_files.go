@@ -23,7 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// exportedFiles is the result of export --node-files.
+// exportedFiles is the result of export --node-files-out.
 type exportedFiles struct {
 	Path      string               `json:"path"`
 	Node      string               `json:"node"`

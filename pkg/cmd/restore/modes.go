@@ -48,7 +48,7 @@ func findsArchive(l cli.Line) bool {
 func sourceModes(archiveFlags, nodeFlags string) []cli.Mode {
 	return append([]cli.Mode{
 		{Name: "with an archive", On: readsArchive, Uses: "archive-name store-ca timeline trusted-writer " + archiveFlags},
-		{Name: "with a snapshot", On: func(l cli.Line) bool { return fileOf(l) != "" }, Uses: "skip-hash-check"},
+		{Name: "with a snapshot", On: func(l cli.Line) bool { return fileOf(l) != "" }, Uses: "overrule=no-checksum"},
 		{Name: "with an archive or a snapshot", On: cli.Without("from-data-dir from-this-node"), Uses: "identity"}, // alone, it gets a hint
 	}, cli.Fetching(fileOf, nodeFlags)...)
 }
@@ -90,7 +90,7 @@ func runModes() []cli.Mode {
 }
 
 func declareRecover(s *cli.Session, c *cobra.Command) {
-	s.Declare(c, "from-this-node override-owner rebuild "+runFlags+" "+sourceFlags, slices.Concat(runModes(), sourceModes("", ""), []cli.Mode{
+	s.Declare(c, "from-this-node overrule=owner rebuild "+runFlags+" "+sourceFlags, slices.Concat(runModes(), sourceModes("", ""), []cli.Mode{
 		{
 			Name: "with --rebuild", On: cli.With("rebuild"), Uses: "program", Owns: "cri-socket node-address node-files node-name",
 			Enter: func(cli.Line) rerun.Line { return rerun.Add("--rebuild") },

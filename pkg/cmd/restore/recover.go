@@ -142,7 +142,6 @@ func (o *recoverOptions) addFlags(c *cobra.Command) {
 	o.ssh.AddFlag(c.Flags())
 	cli.AddYes(c.Flags(), &o.yes)
 	c.Flags().StringVar(&o.image, "helper-image", "", "container `IMAGE` with nsenter, for the pods (default one that the node has, or busybox)")
-	cli.AddSpelling(c.Flags(), "helper-image", "image")
 	cli.AddProgram(c.Flags(), &o.program)
 	cli.AddTimeout(c.Flags(), &o.timeout)
 	c.PreRunE = func(*cobra.Command, []string) error { return cli.CheckTimeout(o.timeout) }
@@ -152,7 +151,7 @@ func (o *recoverOptions) addRunFlags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&o.Lost, "lost", nil, "`MEMBERS` whose nodes are switched off; separate them with commas")
 	c.Flags().IntVar(&o.Port, "port", recover.DefaultPort, "`PORT` where the control plane nodes reach each other")
 	c.Flags().DurationVar(&o.GiveUpAfter, "give-up-after", 10*time.Minute, "go back to the old data if the control plane doesn't start within this `TIME`")
-	c.Flags().StringSliceVar(&o.overrule, "overrule", nil,
+	cli.AddOverruleList(c.Flags(), &o.overrule, nil,
 		"go on although these `CHECKS` fail: certificate, kubelet, encryption-config, port, peer-port, restart, lost, ca, version, flags, archive")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the nodes and the backup, but stop and restore nothing")
 }

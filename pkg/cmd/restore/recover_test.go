@@ -66,7 +66,7 @@ func TestOwnersWay(t *testing.T) {
 		{ownersWay(&nodecheck.ManagedError{Owner: discover.Owner{Kind: "RKE2", Managed: true, Restore: "run X"}}), cli.ExitError,
 			[]string{"RKE2 manages etcd", "hint: run X"}},
 		{ownersWay(&nodecheck.ManagedError{Owner: discover.Owner{Kind: "A", Advice: "see Y"}}, cli.OverrideHint), cli.ExitError,
-			[]string{"hint: see Y", "--override-owner"}},
+			[]string{"hint: see Y", "--overrule owner"}},
 		{ownersWay(&discover.NotFoundError{Reason: "k3s", Instead: command.Textf("look"), Restore: "run Z"}), cli.ExitNotFound, []string{"hint: run Z"}},
 		{ownersWay(&discover.NotFoundError{Reason: "it is a worker", Instead: command.Textf("look")}), cli.ExitNotFound, []string{"hint: look"}},
 	} {

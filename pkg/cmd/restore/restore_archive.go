@@ -27,7 +27,6 @@ type momentFlags struct {
 func (f *momentFlags) addMoment(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.latest, "latest", false, "restore the newest captured state")
 	flags.StringVar(&f.at, "at", "", "restore the state at this `TIME`: 14:03, 1h (one hour ago) or 2026-07-25T14:30:00Z")
-	cli.AddSpelling(flags, "at", "to-time")
 	flags.Int64Var(&f.toRevision, "to-revision", 0, "restore the state at this `REVISION`")
 }
 

@@ -22,7 +22,7 @@ func (o *restoreOptions) addSource(flags *pflag.FlagSet) {
 	flags.StringVarP(&o.fromFile, "from-file", "f", "", "snapshot `FILE` or data directory; - is standard input")
 	flags.StringVar(&o.fromDataDir, "from-data-dir", "", "data `DIR` of a stopped member to restore from")
 	flags.StringVar(&o.fromLogDir, "from-wal-dir", "", "`DIR` with the write-ahead log of that data directory, if etcd ran with --wal-dir")
-	flags.BoolVar(&o.skipHashCheck, "skip-hash-check", false, "accept a copy of member/snap/db, which has no checksum; its pages are still checked")
+	cli.AddCheck(flags, &o.skipHashCheck, rerun.NoChecksum, "a copy of member/snap/db has none")
 	o.AddReader(flags)
 	o.addMoment(flags)
 }
@@ -117,7 +117,7 @@ func (o *restoreOptions) sourceArgs(from *source.Restorable, archive source.Arch
 		argv = append(argv, "--from-wal-dir", place(o.fromLogDir))
 	}
 	if o.skipHashCheck {
-		argv = append(argv, "--skip-hash-check")
+		argv = append(argv, "--overrule", "no-checksum")
 	}
 	if from.Revision > 0 {
 		argv = append(argv, "--to-revision", strconv.FormatInt(from.Revision, 10))

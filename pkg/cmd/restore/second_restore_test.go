@@ -78,7 +78,7 @@ func TestThePrintedExportReachesTheRestoredRevision(t *testing.T) {
 	file, endpoint := outdatedRKE2(t)
 	live, archive := " --live --endpoints "+endpoint, "--archive "+filepath.Join(t.TempDir(), "archive")
 	succeed(t, "backup "+archive+" --no-encryption --archive-name a --endpoints "+endpoint)
-	built := file + " --skip-hash-check" // export has no such flag, so it reads the folder that restore has built
+	built := file + " --overrule no-checksum" // export has no such flag, so it reads the folder that restore has built
 	const asRestored = 0
 	for flags, want := range map[string]int64{
 		file:                                  asRestored,

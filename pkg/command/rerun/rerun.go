@@ -86,7 +86,7 @@ func Without(words ...string) Line { return Same().Without(words...) }
 // For is short for Same().For.
 func For(arguments ...Value) Line { return Same().For(arguments...) }
 
-// Add adds a switch: a flag without a value, such as --force.
+// Add adds a switch: a flag without a value, such as --latest.
 func (l Line) Add(name string) Line { return l.add(checked(name)) }
 
 // Set adds a flag, or gives it another value.
@@ -138,14 +138,14 @@ func (l Line) With(flags command.Flags) string {
 	otherValues := l.replaced || len(arguments) < len(typed.Arguments)
 	var kept [][]string
 	for _, flag := range typed.Flags {
-		switch name := nameOf(flag); {
+		switch name := nameOf(flag, typed); {
 		case slices.Contains(l.without, name):
-			otherValues = otherValues || len(flag) > 1 // its default takes the place of the user's value
-		case !slices.ContainsFunc(l.added, func(added []string) bool { return nameOf(added) == name }):
+			otherValues = otherValues || len(flag) > 1 && !isCheck(flag, typed) // its default takes the place of the user's value
+		case !slices.ContainsFunc(l.added, func(added []string) bool { return nameOf(added, typed) == name }):
 			kept = append(kept, flag)
 		}
 	}
-	kept = slices.DeleteFunc(append(kept, l.added...), func(flag []string) bool { return otherValues && nameOf(flag) == yes })
+	kept = slices.DeleteFunc(append(kept, l.added...), func(flag []string) bool { return otherValues && nameOf(flag, typed) == yes })
 	if len(typed.Command) == 0 {
 		return command.Join(slices.Concat(kept...))
 	}
@@ -159,7 +159,15 @@ func (l Line) With(flags command.Flags) string {
 // String returns the corrections alone, because only With knows what the user typed.
 func (l Line) String() string { return l.With(command.Flags{}) }
 
-func nameOf(flag []string) string {
+func isCheck(flag []string, typed command.Line) bool {
+	return flag[0] == overrule && slices.Contains(typed.Checks, flag[1])
+}
+
+// nameOf returns the name under which a flag is replaced or left out.
+func nameOf(flag []string, typed command.Line) string {
+	if isCheck(flag, typed) {
+		return Check(flag[1]).Flag()
+	}
 	name, _, _ := strings.Cut(flag[0], "=")
 	return name
 }

@@ -25,7 +25,8 @@ func TestLine(t *testing.T) {
 		want string
 	}{
 		{rerun.Same(), "'a b' --relay --wait 0s --yes -- get"},
-		{rerun.Add("--force"), "'a b' --relay --wait 0s --yes --force -- get"},
+		{rerun.Add("--latest"), "'a b' --relay --wait 0s --yes --latest -- get"},
+		{rerun.Overrule(rerun.Outage), "'a b' --relay --wait 0s --yes --overrule outage -- get"},
 		{rerun.Add("--yes"), "'a b' --relay --wait 0s --yes -- get"},
 		{rerun.Without("--relay", "--absent"), "'a b' --wait 0s --yes -- get"},
 		{rerun.Same().Wide(), "'a b' --relay --wait 0s --yes --output wide -- get"},

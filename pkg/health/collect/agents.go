@@ -117,13 +117,13 @@ func HasNodeFiles(c discover.Cluster) bool {
 
 // noteFilesOff adds the setting to the backups whose agents store no node files. Agents beside others that do lack nothing.
 func noteFilesOff(backups []agent.Backup, pods []corev1.Pod) {
-	if slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return agent.Flag(pod.Spec, "--node-files") == "true" }) {
+	if slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return agent.Flag(pod.Spec, "--store-node-files") == "true" }) {
 		return
 	}
 	setting := agent.FilesUndecided
 	for _, pod := range pods {
 		plain := slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return slices.Contains(c.Args, "--no-encryption") })
-		if plain || agent.Flag(pod.Spec, "--node-files") == "false" {
+		if plain || agent.Flag(pod.Spec, "--store-node-files") == "false" {
 			setting = agent.FilesOff
 		}
 	}

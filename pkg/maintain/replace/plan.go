@@ -91,7 +91,7 @@ func newPlan(overview etcd.Overview, machines []*Machine, force bool) Plan {
 		case view.Member == nil && m.Listens && !force: // a removed member ends by itself, and another cluster may share the CA
 			p.refusals = append(p.refusals, maintain.Refusal{
 				Reason:  m.Login + " runs an etcd that is no member of this cluster",
-				Instead: command.Textf("check the host; to make it a member anyway: %s", rerun.For(rerun.From(&m.Member)).Add("--force")),
+				Instead: command.Textf("check the host; to make it a member anyway: %s", rerun.For(rerun.From(&m.Member)).Overrule(rerun.Running)),
 			})
 		case view.Member == nil:
 			joining = append(joining, m)
