@@ -32,11 +32,7 @@ import (
 
 const timeLayout = "20060102T150405Z"
 
-var (
-	namePattern = regexp.MustCompile(`^(etcd-.*)-(\d{8}T\d{6}Z)(?:-([0-9a-f]{8})-r(\d+)|-[0-9a-f]{8}-r\d+-doubtful)?\.db(?:\.age)?$`)
-	// partPattern matches the temporary name that earlier builds gave to a file, and left when they were killed.
-	partPattern = regexp.MustCompile(`^\.(.*)\.\d+\.part$`)
-)
+var namePattern = regexp.MustCompile(`^(etcd-.*)-(\d{8}T\d{6}Z)(?:-([0-9a-f]{8})-r(\d+)|-[0-9a-f]{8}-r\d+-doubtful)?\.db(?:\.age)?$`)
 
 // MarkSeries returns the part of a name that follows the time. An etcd that was emptied, or restored with new IDs, gets another
 // hash, so its backups don't replace the earlier ones.
@@ -90,7 +86,7 @@ type PrunedSeries struct {
 }
 
 // PruneSeries applies the rules to the folder of a file that was just written and verified, and whose name has a [MarkSeries]. That
-// file stays. Prune also deletes what killed jobs have left more than a day ago. The result is valid even with an error.
+// file stays. The result is valid even with an error.
 func PruneSeries(path string, rules store.Keep) (r PrunedSeries, err error) {
 	dir := filepath.Dir(path)
 	info, err := os.Lstat(path)
@@ -108,20 +104,15 @@ func PruneSeries(path string, rules store.Keep) (r PrunedSeries, err error) {
 	if err != nil {
 		return r, err
 	}
-	var counted, doomed []file
+	var counted []file
 	for _, entry := range entries {
 		info, err := entry.Info()
 		if err != nil { // another job has deleted it
 			continue
 		}
-		name := partPattern.ReplaceAllString(entry.Name(), "$1")
+		name := entry.Name()
 		switch f, ok := parse(name, info); {
 		case !ok || f.etcd != own.etcd || name == own.name:
-		case name != entry.Name():
-			if f.cluster == own.cluster && seriesCompare(f, own) < 0 && own.Stored.Sub(f.Stored) > 24*time.Hour {
-				f.name = entry.Name()
-				doomed = append(doomed, f)
-			}
 		case f.cluster != own.cluster:
 			r.Others = append(r.Others, name)
 		case seriesCompare(f, own) > 0 || store.Ahead(f.Time, own.Time):
@@ -130,7 +121,7 @@ func PruneSeries(path string, rules store.Keep) (r PrunedSeries, err error) {
 			counted = append(counted, f)
 		}
 	}
-	for _, f := range append(doomed, unkept(counted, own, rules)...) {
+	for _, f := range unkept(counted, own, rules) {
 		if failed := os.Remove(filepath.Join(dir, f.name)); failed == nil {
 			r.Deleted, r.Bytes = append(r.Deleted, f.name), r.Bytes+f.Info.StoredSize
 		} else if !errors.Is(failed, fs.ErrNotExist) {

@@ -83,25 +83,24 @@ func TestRules(t *testing.T) {
 func TestOnlyItsOwnFilesAreDeleted(t *testing.T) {
 	dir, now := t.TempDir(), start.Add(9*day)
 	old := nameOf("a", 1, start)
-	goes := []string{"." + old + ".123.part", old, old + ".age"}
+	goes := []string{old, old + ".age"}
 	later := []string{nameOf("a", 99, start), nameOf("a", 2, now.Add(day))}
 	others := []string{nameOf("b", 1, start), "etcd-main-20260101T120000Z.db"}
 	stays := slices.Concat(later, others, []string{
-		"snapshot.db", old + ".gz", "copy-" + old, "etcd-events" + old[len("etcd-main"):], "." + others[0] + ".1.part",
+		"snapshot.db", old + ".gz", "copy-" + old, "etcd-events" + old[len("etcd-main"):], "." + old + ".1.part",
 	})
 	for _, name := range slices.Concat(goes, stays) {
 		write(t, dir, name, start)
 	}
-	running, link := "."+nameOf("a", 3, start)+".1.part", nameOf("a", 4, start)
-	write(t, dir, running, now)
+	link := nameOf("a", 4, start)
 	if err := os.Mkdir(filepath.Join(dir, link), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	got := prune(t, write(t, dir, nameOf("a", 10, now), now), store.Keep{Last: 1})
-	if want := (backup.PrunedSeries{Deleted: goes, Bytes: 30, Later: later, Others: others}); fmt.Sprint(got) != fmt.Sprint(want) {
+	if want := (backup.PrunedSeries{Deleted: goes, Bytes: 20, Later: later, Others: others}); fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("got  %v\nwant %v", got, want)
 	}
-	for _, name := range append(stays, running, link) {
+	for _, name := range append(stays, link) {
 		if !exists(filepath.Join(dir, name)) {
 			t.Errorf("%s is gone", name)
 		}
