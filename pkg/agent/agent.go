@@ -14,11 +14,8 @@ import (
 	"slices"
 	"strings"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
@@ -122,25 +119,6 @@ func literal(args []string) []string {
 		args[i] = strings.ReplaceAll(args[i], "$", "$$")
 	}
 	return args
-}
-
-// Objects returns a Deployment with a single backup, which stops when its node fails, and can't be asked how far it
-// is.
-//
-// Deprecated: Use [DaemonSet], which has neither fault.
-func Objects(o Options) []runtime.Object {
-	labels := map[string]string{"app.kubernetes.io/name": appName, "app.kubernetes.io/instance": o.Name}
-	one, none := int32(1), int32(0)
-	return []runtime.Object{&appsv1.Deployment{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: o.Namespace, Name: o.Name, Labels: labels},
-		Spec: appsv1.DeploymentSpec{
-			Replicas: &one, RevisionHistoryLimit: &none,
-			Selector: &metav1.LabelSelector{MatchLabels: labels},
-			Strategy: appsv1.DeploymentStrategy{Type: appsv1.RecreateDeploymentStrategyType},
-			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: podSpec(o, backupContainer(o, "backup", "--follow"), flushSeconds)},
-		},
-	}}
 }
 
 // flushSeconds is how long a backup that is told to stop may upload what it has captured.

@@ -6,25 +6,17 @@ import (
 	"strings"
 	"testing"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Without Options.NodeFiles, the pod gets three files of the node and the archive's folder, whoever owns that, but no token.
-func TestObjects(t *testing.T) {
-	objects := Objects(Options{
+// Without Options.NodeFiles, the pod gets three files of the node, and the folders of the archive and of waiting changes.
+// It gets no token.
+func TestDaemonSetGetsLittle(t *testing.T) {
+	pod := DaemonSet(Options{
 		Namespace: "kube-system", Name: "agent", Image: "image@sha256:0", Args: []string{"--archive", "/mnt/x"},
 		CA: "/etc/kubernetes/pki/etcd/ca.crt", Cert: "/etc/kubernetes/pki/etcd/client.crt", Key: "/etc/kubernetes/pki/etcd/client.key",
 		Folder: "/mnt/x", EnvFrom: "credentials",
-	})
-	if len(objects) != 1 {
-		t.Fatalf("%d objects, want one", len(objects))
-	}
-	d := objects[0].(*appsv1.Deployment)
-	pod := d.Spec.Template.Spec
-	if d.Spec.Strategy.Type != appsv1.RecreateDeploymentStrategyType || *d.Spec.Replicas != 1 {
-		t.Error("two of them may run at once")
-	}
+	}).Spec.Template.Spec
 	if *pod.AutomountServiceAccountToken {
 		t.Error("it has a token")
 	}
@@ -33,7 +25,11 @@ func TestObjects(t *testing.T) {
 		t.Errorf("it runs on %+v, want control plane nodes, whatever their label's value", nodes)
 	}
 	for _, v := range pod.Volumes {
-		if h := v.HostPath; h != nil && *h.Type != corev1.HostPathFile && (h.Path != "/mnt/x" || *h.Type != corev1.HostPathDirectory) {
+		h := v.HostPath
+		if h == nil || *h.Type == corev1.HostPathFile || h.Path == waitingOnNode {
+			continue
+		}
+		if h.Path != "/mnt/x" || *h.Type != corev1.HostPathDirectory {
 			t.Errorf("it gets the folder %s", h.Path)
 		}
 	}
@@ -54,7 +50,7 @@ func TestObjects(t *testing.T) {
 			t.Errorf("%s is not mounted to be read, or not used: %s", file, args)
 		}
 	}
-	if !strings.HasPrefix(args, "backup --follow ") || !strings.HasSuffix(args, "--archive /mnt/x") {
+	if !strings.HasPrefix(args, "agent run ") || !strings.HasSuffix(args, "--archive /mnt/x") {
 		t.Errorf("it runs %s", args)
 	}
 	if c.EnvFrom[0].SecretRef.Name != "credentials" {
@@ -62,11 +58,11 @@ func TestObjects(t *testing.T) {
 	}
 }
 
-// If the archive is not on the node, the pod can't write to the node at all.
-func TestObjectsWithoutAFolder(t *testing.T) {
-	pod := Objects(Options{CA: "/a", Cert: "/b", Key: "/c"})[0].(*appsv1.Deployment).Spec.Template.Spec
+// If the archive is not on the node, the pod can write only its waiting changes there.
+func TestDaemonSetWithoutAFolder(t *testing.T) {
+	pod := DaemonSet(Options{CA: "/a", Cert: "/b", Key: "/c"}).Spec.Template.Spec
 	for _, m := range pod.Containers[0].VolumeMounts {
-		if !m.ReadOnly && m.MountPath != Scratch {
+		if !m.ReadOnly && !strings.HasPrefix(m.MountPath, Scratch) {
 			t.Errorf("%s can be written to", m.MountPath)
 		}
 	}
@@ -76,16 +72,17 @@ func TestObjectsWithoutAFolder(t *testing.T) {
 }
 
 // The signing key comes from a Secret, and only if one is named.
-func TestObjectsSigning(t *testing.T) {
-	pod := Objects(Options{SignKey: "writer"})[0].(*appsv1.Deployment).Spec.Template.Spec
-	volume, mount := pod.Volumes[len(pod.Volumes)-1], pod.Containers[0].VolumeMounts[4]
+func TestDaemonSetSigning(t *testing.T) {
+	pod := DaemonSet(Options{SignKey: "writer"}).Spec.Template.Spec
+	volume, mount := pod.Volumes[4], pod.Containers[0].VolumeMounts[4]
 	if volume.Secret == nil || volume.Secret.SecretName != "writer" || mount.Name != volume.Name || mount.MountPath != KeyDir || !mount.ReadOnly {
 		t.Errorf("the key is %+v, mounted as %+v", volume, mount)
 	}
 	if args := strings.Join(pod.Containers[0].Args, " "); !strings.HasSuffix(args, "--sign-key /writer-key/sign-key") {
 		t.Errorf("it runs %s", args)
 	}
-	if pod = Objects(Options{})[0].(*appsv1.Deployment).Spec.Template.Spec; len(pod.Volumes) != 4 || slices.Contains(pod.Containers[0].Args, "--sign-key") {
+	pod = DaemonSet(Options{}).Spec.Template.Spec
+	if len(pod.Volumes) != 5 || slices.Contains(pod.Containers[0].Args, "--sign-key") {
 		t.Errorf("unasked it signs: %+v", pod)
 	}
 }

@@ -28,10 +28,10 @@ type Dial func(ctx context.Context, namespace, pod string, port int) (net.Conn, 
 // Agent is the pod of an agent, and what it has answered. Exactly one of Report, Down and Silent is set.
 type Agent struct {
 	Namespace string `json:"namespace"`
-	Name      string `json:"name"` // of its DaemonSet or Deployment
+	Name      string `json:"name"` // of its DaemonSet
 	Pod       string `json:"pod"`
 	Node      string `json:"node"`
-	// Single means that it is the one pod of a Deployment, as from [Objects].
+	// Single means that it is the pod of a Deployment, which has no port to ask. See [ErrDeployment].
 	Single bool    `json:"single,omitempty"`
 	Report *Report `json:"report,omitempty"`
 	Down   string  `json:"down,omitempty"`   // why it doesn't run

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
@@ -79,7 +78,7 @@ func TestAsk(t *testing.T) {
 		return net.Dial("tcp", server.Listener.Addr().String())
 	}
 	current := agent.DaemonSet(agent.Options{Port: 9970, Program: "/p"}).Spec.Template
-	single := agent.Objects(agent.Options{})[0].(*appsv1.Deployment).Spec.Template
+	single := corev1.PodTemplateSpec{Spec: corev1.PodSpec{Containers: []corev1.Container{{Args: []string{"backup", "--follow"}}}}}
 	nodeGone := func(p *corev1.Pod) { p.Status.Conditions[0].Status = corev1.ConditionFalse }
 	waits := func(reason, log string) func(*corev1.Pod) {
 		return func(p *corev1.Pod) {

@@ -29,7 +29,7 @@ const (
 const (
 	nameLabel     = "app.kubernetes.io/name"
 	instanceLabel = "app.kubernetes.io/instance"
-	// componentLabel keeps the DaemonSet's selector from matching the pod of a Deployment that it replaces.
+	// componentLabel is in the selector of installed DaemonSets, which can't be changed.
 	componentLabel = "app.kubernetes.io/component"
 	// caAnnotation has the store's CA. Unlike a ConfigMap, it changes together with the pods, and a kubelet needs no
 	// API server to read it.
@@ -124,7 +124,7 @@ func addStoreCA(template *corev1.PodTemplateSpec, certificates string) {
 }
 
 // OptionsOf returns what an installed agent's pod says about the way to its store: Namespace, Name, Image, Program,
-// Folder, EnvFrom, SignKey, Writer, Port, StoreCA, ServiceAccount and Node. Port is 0 for the pod of [Objects].
+// Folder, EnvFrom, SignKey, Writer, Port, StoreCA, ServiceAccount and Node.
 func OptionsOf(meta metav1.ObjectMeta, pod corev1.PodSpec) Options {
 	o := Options{
 		Namespace: meta.Namespace, Name: meta.Labels[instanceLabel], Program: node.ProgramUsedBy(pod),

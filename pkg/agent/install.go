@@ -67,10 +67,6 @@ func (in *Installer) Install(ctx context.Context, p *Plan) (*Result, error) {
 			return nil, err
 		}
 	}
-	if p.Replaces && result.ReadBack == NotRead && (result.Proof == nil || result.Proof.Outcome != Passed) {
-		p.installed.Deployment = nil // nothing has shown that the new agents can replace it
-		result.Warnings = append(result.Warnings, warning.Advisory("Deployment %s keeps running, until a backup of the new agents is read back", p.Name))
-	}
 	if err := in.finish(ctx, p); err != nil {
 		return nil, err
 	}
@@ -144,7 +140,7 @@ func (i Installed) copied() bool {
 func (in *Installer) finish(ctx context.Context, p *Plan) error {
 	ctx, cancel := context.WithTimeout(ctx, 4*apiLimit)
 	defer cancel()
-	o, replaced := p.request.Options, Installed{Namespace: p.Namespace, Name: p.Name, Deployment: p.installed.Deployment}
+	o, replaced := p.request.Options, Installed{Namespace: p.Namespace, Name: p.Name}
 	if p.RemovesDefrag {
 		replaced.Defrag = p.installed.Defrag
 	}

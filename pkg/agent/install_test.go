@@ -23,6 +23,7 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -126,8 +127,8 @@ func (s *site) objects() []string {
 	return s.PlanRemoval(installed).Objects
 }
 
-// staticProgram returns a file with the header of a static program for x86_64.
-func staticProgram(t *testing.T) string {
+// staticProgram returns what loads a file with the header of a static program for x86_64.
+func staticProgram(t *testing.T) func(context.Context) (*node.Binary, error) {
 	header := make([]byte, 64)
 	copy(header, "\x7fELF\x02\x01\x01")
 	header[16], header[18], header[20], header[52] = 2, 62, 1, 64
@@ -135,7 +136,9 @@ func staticProgram(t *testing.T) string {
 	if err := os.WriteFile(file, header, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return file
+	return func(ctx context.Context) (*node.Binary, error) {
+		return node.ProgramFinder{}.LoadForPod(ctx, file, nil)
+	}
 }
 
 func TestWaitingChangesAreNamed(t *testing.T) {
@@ -180,7 +183,7 @@ func TestSigningKeyIsCreatedKeptAndRemoved(t *testing.T) {
 
 func TestImageThatCannotBePulled(t *testing.T) {
 	s := newSite(t)
-	request := agent.Request{Options: agent.Options{Image: "far"}, Program: staticProgram(t), EtcdImage: "etcd"}
+	request := agent.Request{Options: agent.Options{Image: "far"}, Load: staticProgram(t), EtcdImage: "etcd"}
 	if _, err := s.install(request); !errors.Is(err, agent.ErrNotStarted) || s.copies.Load() > 0 {
 		t.Fatalf("the user's own image: %d copies, %v", s.copies.Load(), err)
 	}
@@ -191,28 +194,39 @@ func TestImageThatCannotBePulled(t *testing.T) {
 	}
 }
 
-// The old agent stays until the new ones have a backup that was read back.
-func TestSingleAgentIsReplacedLast(t *testing.T) {
-	s := newSite(t, agent.Objects(agent.Options{Namespace: space, Name: "agent"})...)
+// Only a backup that was read back counts as installed.
+func TestInstallAwaitsTheProof(t *testing.T) {
+	s := newSite(t)
 	request := agent.Request{Options: agent.Options{Image: "near"}}
 	s.proof = agent.Proof{Outcome: agent.Failed, Reason: "a wrong byte"}
-	if _, err := s.install(request); !errors.Is(err, agent.ErrNotReadBack) || !slices.Contains(s.objects(), "deployment/agent") {
-		t.Fatalf("after a failed proof there are %v: %v", s.objects(), err)
+	if _, err := s.install(request); !errors.Is(err, agent.ErrNotReadBack) {
+		t.Fatalf("after a failed proof: %v", err)
 	}
 	s.proof = agent.Proof{Outcome: agent.Skipped, Reason: "no room"}
-	if result, err := s.install(request); err != nil || len(result.Missing) != 1 || !slices.Contains(s.objects(), "deployment/agent") {
-		t.Fatalf("after a skipped proof there are %v: %v", s.objects(), err)
+	if result, err := s.install(request); err != nil || len(result.Missing) != 1 {
+		t.Fatalf("after a skipped proof: %+v, %v", result, err)
 	}
 	s.proof = agent.Proof{Outcome: agent.Passed}
-	if result, err := s.install(request); err != nil || len(result.Missing) > 0 || !slices.Equal(s.objects(), []string{"daemonset/agent"}) {
-		t.Fatalf("after a proof there are %v: %v", s.objects(), err)
+	if result, err := s.install(request); err != nil || len(result.Missing) > 0 {
+		t.Fatalf("after a proof: %+v, %v", result, err)
+	}
+}
+
+// New agents beside a Deployment would prune its archive by other rules.
+func TestAnAgentThatIsADeploymentIsRefused(t *testing.T) {
+	for label, want := range map[string]error{"kubectl-etcd-agent": agent.ErrDeployment, "another-program": nil} {
+		meta := metav1.ObjectMeta{Namespace: space, Name: "agent", Labels: map[string]string{"app.kubernetes.io/name": label}}
+		s := newSite(t, &appsv1.Deployment{ObjectMeta: meta})
+		if _, err := s.install(agent.Request{Options: agent.Options{Image: "near"}}); !errors.Is(err, want) {
+			t.Errorf("beside a Deployment of %s: %v", label, err)
+		}
 	}
 }
 
 func TestNodeThatIsNotReady(t *testing.T) {
 	s := newSite(t)
 	s.Nodes[1].Ready = false
-	result, err := s.install(agent.Request{Program: staticProgram(t)})
+	result, err := s.install(agent.Request{Load: staticProgram(t)})
 	if err != nil || s.copies.Load() != 1 || len(result.Missing) != 1 || !strings.Contains(result.Missing[0], "node b ") {
 		t.Fatalf("%d copies, %+v, %v", s.copies.Load(), result, err)
 	}
@@ -265,7 +279,7 @@ func TestUninstallRemovesOnlyItsOwn(t *testing.T) {
 // A node that can't be reached keeps its copy of the program, and doesn't keep the agents installed.
 func TestUninstallSaysWhatIsLeft(t *testing.T) {
 	s := newSite(t)
-	if _, err := s.install(agent.Request{Program: staticProgram(t)}); err != nil {
+	if _, err := s.install(agent.Request{Load: staticProgram(t)}); err != nil {
 		t.Fatal(err)
 	}
 	s.Nodes[1].Shell = func(context.Context, string, io.Reader, io.Writer) error { return errors.New("no image") }

@@ -16,8 +16,12 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 )
 
-// ErrHelm means that the agent belongs to a Helm release, which would undo any change.
-var ErrHelm = errors.New("the agent was installed with Helm")
+var (
+	// ErrHelm means that the agent belongs to a Helm release, which would undo any change.
+	ErrHelm = errors.New("the agent was installed with Helm")
+	// ErrDeployment means that the agent is a Deployment. It would go on writing beside new agents, with its own keys and rules.
+	ErrDeployment = errors.New("the agent is a Deployment of an earlier build, which this one can't change or remove")
+)
 
 // Client is the part of kubernetes.Interface that an Installer uses.
 type Client interface {
@@ -58,8 +62,6 @@ func defragName(agent string) string { return agent + "-defrag" }
 type Installed struct {
 	Namespace, Name string
 	DaemonSet       *appsv1.DaemonSet
-	// Deployment is a single agent, as from [Objects].
-	Deployment *appsv1.Deployment
 	// Defrag, Secret and SignKey are only set if an Installer has made them.
 	Defrag  *batchv1.CronJob
 	Secret  *corev1.Secret
@@ -70,13 +72,10 @@ type Installed struct {
 
 // Template returns the pod of the agent, or nil if none is installed.
 func (i Installed) Template() *corev1.PodTemplateSpec {
-	switch {
-	case i.DaemonSet != nil:
-		return &i.DaemonSet.Spec.Template
-	case i.Deployment != nil:
-		return &i.Deployment.Spec.Template
+	if i.DaemonSet == nil {
+		return nil
 	}
-	return nil
+	return &i.DaemonSet.Spec.Template
 }
 
 // Options returns the options of the installed agent, as [OptionsOf] does.
@@ -87,7 +86,8 @@ func (i Installed) Options() Options {
 	return Options{}
 }
 
-// Find returns what is installed under a name. It returns ErrHelm, and an error if the name belongs to something else.
+// Find returns what is installed under a name. It returns ErrHelm, ErrDeployment, and an error if the name belongs to
+// something else.
 func (in *Installer) Find(ctx context.Context, namespace, name string) (i Installed, err error) {
 	ctx, cancel := context.WithTimeout(ctx, apiLimit)
 	defer cancel()
@@ -95,8 +95,12 @@ func (in *Installer) Find(ctx context.Context, namespace, name string) (i Instal
 	if i.DaemonSet, err = get(ctx, in.Client.AppsV1().DaemonSets(namespace), name); err != nil {
 		return i, err
 	}
-	if i.Deployment, err = get(ctx, in.Client.AppsV1().Deployments(namespace), name); err != nil {
+	deployment, err := get(ctx, in.Client.AppsV1().Deployments(namespace), name)
+	if err != nil {
 		return i, err
+	}
+	if deployment != nil && deployment.Labels[nameLabel] == appName {
+		return i, ErrDeployment
 	}
 	if i.Defrag, err = get(ctx, in.Client.BatchV1().CronJobs(namespace), defragName(name)); err != nil {
 		return i, err
@@ -110,9 +114,6 @@ func (in *Installer) Find(ctx context.Context, namespace, name string) (i Instal
 	}
 	if i.SignKey != nil && i.SignKey.Labels[managedLabel] != managedBy {
 		i.SignKey, i.UsersSignKey = nil, true
-	}
-	if i.Deployment != nil && i.Deployment.Labels[nameLabel] != appName {
-		i.Deployment = nil
 	}
 	if i.Defrag != nil && i.Defrag.Labels[managedLabel] != managedBy {
 		i.Defrag = nil

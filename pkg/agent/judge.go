@@ -191,8 +191,6 @@ func doubts(r *Report) (reasons []string) {
 func spareProblems(agents []Agent) (reasons []string) {
 	for _, a := range agents {
 		switch {
-		case a.Single:
-			reasons = append(reasons, "an agent of an older kind is still installed on "+a.Node)
 		case a.Silent != "":
 			reasons = append(reasons, fmt.Sprintf("the agent on %s can't be asked: %s", a.Node, a.Silent))
 		case a.Report == nil || !a.Report.Ready && !a.Report.Writes:

@@ -58,7 +58,7 @@ func TestJudge(t *testing.T) {
 		"only a standby answers":         {[]agent.Agent{standby("a", ""), {Node: "a", Down: "its node is not ready"}}, agent.Unknown, "on a, could not be asked"},
 		"none can be asked":              {[]agent.Agent{{Node: "a", Silent: "forbidden"}}, agent.Unknown, "forbidden"},
 		"a single agent on a dead node":  {[]agent.Agent{{Node: "a", Single: true, Down: "its node is not ready"}}, agent.Stopped, "not ready"},
-		"a single agent beside new ones": {[]agent.Agent{good, {Node: "b", Single: true, Silent: "older"}}, agent.Degraded, "older kind"},
+		"a single agent beside new ones": {[]agent.Agent{good, {Node: "b", Single: true, Silent: "of an older kind"}}, agent.Degraded, "older kind"},
 	} {
 		got := agent.Judge(test.agents)
 		if reasons := strings.Join(got[0].Reasons, "; "); len(got) != 1 || got[0].State != test.want || !strings.Contains(reasons, test.says) || test.says == "" && reasons != "" {

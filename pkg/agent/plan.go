@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,15 +18,13 @@ import (
 type Request struct {
 	// Options describe the agents. If Image is empty, the program is copied to the nodes.
 	Options Options
-	// Program is the file to copy; by default the running one. The copy runs in EtcdImage.
-	Program, EtcdImage string
-	// Load returns the program for the nodes' processors, if it is needed. If it is nil, Program is read.
+	// EtcdImage is the image in which the copy runs.
+	EtcdImage string
+	// Load returns the program for the nodes' processors, if it is needed.
 	Load func(context.Context) (*node.Binary, error)
 	// CopyIfNotPulled copies the program if the nodes can't pull Options.Image.
 	CopyIfNotPulled bool
 	Store           Store
-	// LastNode is where a single agent has run so far. If its folder is not shared, the archive is there.
-	LastNode string
 	// Archive is the agents' archive in Store.Bucket, or nil if there is no Bucket. With HasKey, it can be decrypted.
 	Archive *store.Archive
 	HasKey  bool
@@ -43,7 +40,7 @@ type Plan struct {
 	Namespace string   `json:"namespace"`
 	Name      string   `json:"name"`
 	Updates   bool     `json:"updates"`            // the DaemonSet exists
-	Replaces  bool     `json:"replaces,omitempty"` // a Deployment is deleted once the new agents write
+	Replaces  bool     `json:"replaces,omitempty"` // always false; part of the JSON that scripts read
 	Nodes     []string `json:"nodes"`
 	// LeftOut are the nodes whose agent can't work now, because they or their members are not ready.
 	LeftOut []string `json:"leftOut,omitempty"`
@@ -131,7 +128,7 @@ func (in *Installer) WaitingChanges(ctx context.Context, installed Installed) (w
 			warnings = append(warnings, warning.Advisory("the agent on %s has changes that wait for the store. They are lost when it ends, "+
 				"unless a new agent on that node can upload them: if you can, let it upload them first", a.Node))
 		}
-		if a.Silent != "" && !a.Single {
+		if a.Silent != "" {
 			warnings = append(warnings, warning.Advisory(
 				"it is not known whether the agent on %s has changes that wait for the store, which may be lost when it ends: %s", a.Node, a.Silent))
 		}
@@ -146,7 +143,7 @@ func newPlan(r Request, installed Installed, nodes []Node) *Plan {
 	r.Options.ClusterDNS = r.Store.InCluster
 	p := &Plan{
 		Namespace: r.Options.Namespace, Name: r.Options.Name, Image: r.Options.Image, Defrag: r.DefragSchedule,
-		Updates: installed.DaemonSet != nil, Replaces: installed.Deployment != nil, RemovesDefrag: installed.Defrag != nil && r.DefragSchedule == "",
+		Updates: installed.DaemonSet != nil, RemovesDefrag: installed.Defrag != nil && r.DefragSchedule == "",
 		NodeFiles: r.Options.NodeFiles, Writer: r.Options.Writer, Warnings: r.Store.Warnings, request: r, installed: installed,
 	}
 	if r.Store.Credentials != nil {
@@ -165,18 +162,14 @@ func newPlan(r Request, installed Installed, nodes []Node) *Plan {
 		}
 	}
 	if r.Options.Folder != "" && r.Options.Node == "" && len(p.Nodes) > 0 {
-		p.FolderNode = p.Nodes[max(slices.Index(p.Nodes, cmp.Or(installed.Options().Node, r.LastNode)), 0)]
+		p.FolderNode = p.Nodes[max(slices.Index(p.Nodes, installed.Options().Node), 0)]
 	}
 	return p
 }
 
 // useCopy changes the plan from an image to a copy of the program.
 func (p *Plan) useCopy(ctx context.Context) (err error) {
-	if p.request.Load != nil {
-		p.program, err = p.request.Load(ctx)
-	} else {
-		p.program, err = node.ProgramFinder{}.LoadForPod(ctx, p.request.Program, nil)
-	}
+	p.program, err = p.request.Load(ctx)
 	if err != nil {
 		return err
 	}

@@ -40,9 +40,6 @@ func (in *Installer) PlanRemoval(i Installed) Removal {
 	if i.DaemonSet != nil {
 		r.Objects = append(r.Objects, "daemonset/"+i.DaemonSet.Name)
 	}
-	if i.Deployment != nil {
-		r.Objects = append(r.Objects, "deployment/"+i.Deployment.Name)
-	}
 	if i.Defrag != nil {
 		r.Objects = append(r.Objects, "cronjob/"+i.Defrag.Name)
 	}
@@ -77,7 +74,7 @@ func (in *Installer) Uninstall(ctx context.Context, i Installed) (left []string,
 			return nil, fmt.Errorf("stop the agents: %w", err)
 		}
 	}
-	if err := in.delete(ctx, Installed{Namespace: i.Namespace, Name: i.Name, Deployment: i.Deployment, Defrag: i.Defrag}); err != nil {
+	if err := in.delete(ctx, Installed{Namespace: i.Namespace, Name: i.Name, Defrag: i.Defrag}); err != nil {
 		return nil, err
 	}
 	if err := in.awaitEnd(ctx, i); err != nil {
@@ -130,7 +127,6 @@ func (in *Installer) delete(ctx context.Context, i Installed) (err error) {
 		}
 	}
 	remove(i.Defrag != nil, "CronJob", defragName(i.Name), in.Client.BatchV1().CronJobs(i.Namespace).Delete)
-	remove(i.Deployment != nil, "Deployment", i.Name, in.Client.AppsV1().Deployments(i.Namespace).Delete)
 	remove(i.DaemonSet != nil, "DaemonSet", i.Name, in.Client.AppsV1().DaemonSets(i.Namespace).Delete)
 	remove(i.Secret != nil, "Secret", secretName(i.Name), in.Client.CoreV1().Secrets(i.Namespace).Delete)
 	remove(i.SignKey != nil, "Secret", SignSecret(i.Name), in.Client.CoreV1().Secrets(i.Namespace).Delete)

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
@@ -199,52 +198,6 @@ func TestAgentChanges(t *testing.T) {
 	if log := kubectl(t, "logs", "-n", "kube-system", "job/now"); !strings.Contains(log, "node0") || !strings.Contains(log, "node1") || !strings.Contains(log, "node2") {
 		t.Errorf("the defragmentation says %s", log)
 	}
-}
-
-// TestAgentTakesOver replaces the Deployment of an older manifest, with its settings and without a gap.
-func TestAgentTakesOver(t *testing.T) {
-	loadRelayImage(t)
-	o := newOperator(t)
-	var made struct{ Recipient string }
-	o.run("keygen -f archive-key.txt -o json").decode(t, &made)
-	kubectl(t, "create", "secret", "generic", "-n", "kube-system", "etcd-archive", "--from-literal=AWS_ACCESS_KEY_ID="+o.store.AccessKey, "--from-literal=AWS_SECRET_ACCESS_KEY="+o.store.SecretKey)
-	t.Cleanup(func() { kubectl(t, "delete", "secret", "-n", "kube-system", "etcd-archive") })
-	const pki = "/etc/kubernetes/pki/etcd/"
-	old, err := yaml.Marshal(agent.Objects(agent.Options{ //nolint:staticcheck // clusters still run this Deployment
-		Namespace: "kube-system", Name: "old-agent", Image: relayImageName, EnvFrom: "etcd-archive", CA: pki + "ca.crt", Cert: pki + "healthcheck-client.crt", Key: pki + "healthcheck-client.key",
-		Args: []string{
-			"--endpoints", endpoints(t), "--archive", "s3://bucket/etcd?use_path_style=true&endpoint=" + o.store.plain, "--archive-name", "prod", "--archive-etcd", "main",
-			"--cluster-uid", kubectl(t, "get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}"), "--every", "20m0s", "--flush", "10s", "--spool-max", "1GiB",
-			"--rate", "0", "--recipient", made.Recipient, "--metrics", ":9979", "--keep-within", "72h",
-		},
-	})[0])
-	if err = errors.Join(err, applyText(string(old))); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, 2*time.Minute, "the old agent has a base", func() error {
-		if log, err := tryKubectl("logs", "-n", "kube-system", "deploy/old-agent"); !strings.Contains(log, "  base  ") {
-			return fmt.Errorf("it says %s: %w", log, err)
-		}
-		return nil
-	})
-	defer underLoad(t)()
-	o.note(node(t, "node0"), true)
-	o.run("status").wantStdout(t, "backup: not known", "older kind")
-	if level, _ := readHealth(t, "--check", "H57", "--sample", "0").finding(t, "H57"); level == "ok" {
-		t.Error("health calls a backup ok that it can't ask")
-	}
-
-	got := o.runIn(nil, "agent install --yes")
-	got.wantExit(t, 0)
-	got.wantStdout(t, "replaces  Deployment old-agent", "in full every 20m", "--keep-within 72h", "the keys in Secret etcd-archive")
-	got.wantStderr(t, "don't store the cluster's keys", "--store-node-files")
-	if left := kubectl(t, "get", "deployments", "-n", "kube-system", "-o", "name"); strings.Contains(left, "old-agent") {
-		t.Errorf("these are left: %s", left)
-	}
-	o.awaitState(time.Minute, "ok")
-	o.note(node(t, "node0"), true)
-	o.wantExact(1)
-	o.run("verify --archive s3://bucket/etcd --identity archive-key.txt --deep --scratch-dir .").wantExit(t, 0)
 }
 
 // TestAgentInAFolder ties the agent to one node, unless the nodes share the folder.

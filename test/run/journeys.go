@@ -25,7 +25,7 @@ const (
 	// What make test-all adds.
 	recoverMore  = "RecoverByPods RecoverAllLost RecoverBadBackup RecoverAfterPowerFailure RecoverAnOwnersCluster"
 	interrupted  = "RecoverInterrupted RecoverGivesUp"
-	agentMore    = "Agent AgentChanges AgentTakesOver AgentInAFolder AgentAlerts AgentOutlivesRepairs"
+	agentMore    = "Agent AgentChanges AgentInAFolder AgentAlerts AgentOutlivesRepairs"
 	undeleteMore = "UndeleteCases UndeleteFindsTheAgent UndeleteLargeDefinition UndeleteKilled UndeleteThenRelabel EncryptedAtRest"
 	examples     = "Examples"
 	ownClusters  = "Accident EventsCluster EventsMove TuneApplyToTheOnlyMember RecoverWithDefaultTimings RecoverKeepsMachines ReplaceBySSH"

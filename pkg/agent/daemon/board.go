@@ -18,8 +18,6 @@ type entry struct {
 	Hello string `json:"hello,omitempty"`
 	// Asks means that the writer adds no more notes, or only a few, unless another agent says hello.
 	Asks bool `json:"asks,omitempty"`
-	// Replaces is the ID of the single note that this entry's author had read.
-	Replaces string `json:"replaces,omitempty"`
 }
 
 // Numbers of notes.
@@ -36,9 +34,6 @@ var (
 )
 
 // board is an agent's place in the notes of one cluster. It replaces no object, and works without the right to delete.
-//
-// The agents of 55795600 have a single note, which their writer replaces. The board reads that too, and never writes it.
-// So an agent of that build takes over 14 seconds after it has last heard of its own kind, and the newer ones stand by.
 type board struct {
 	notes   store.Notes[entry]
 	cluster etcd.ID
@@ -53,9 +48,6 @@ type board struct {
 	recent   []*note // the writers' notes in the last read, the oldest first
 	listedAt time.Time
 	refused  bool // a deletion has failed since then
-
-	single   *note
-	singleAt time.Time
 
 	greeted bool
 	owed    int // how many notes it adds as the writer before it falls silent
@@ -82,24 +74,16 @@ func within(ctx context.Context, limit time.Duration, request func(context.Conte
 	return err
 }
 
-// noteName is the name of the single note.
-func noteName(cluster etcd.ID) string { return "writer-" + cluster.String() }
-
 func (b *board) older(t time.Time, ticks int) bool {
 	return t.IsZero() || time.Since(t) >= time.Duration(ticks)*b.tick
 }
 
 // writer returns the last note of a writer; nil if there is none that can be read.
-func (b *board) writer() *note {
-	if b.single != nil && b.single.id() != b.newest.Replaces {
-		return b.single
-	}
-	return b.newest.Writer
-}
+func (b *board) writer() *note { return b.newest.Writer }
 
 // distrust makes the next read check all that is usually taken for granted.
 func (b *board) distrust() {
-	if b.singleAt = (time.Time{}); b.older(b.listedAt, patience) {
+	if b.older(b.listedAt, patience) {
 		b.listedAt = time.Time{}
 	}
 }
@@ -114,10 +98,7 @@ func (b *board) read(ctx context.Context) (err error) {
 	if due || err != nil && !errors.Is(err, errSilent) { // a listing shows whether the store has failed, or only one object
 		err = b.seek(ctx)
 	}
-	if err != nil {
-		return err
-	}
-	return b.readSingle(ctx)
+	return err
 }
 
 // follow reads the entries after its position.
@@ -186,28 +167,6 @@ func (b *board) take(ctx context.Context, n int64) error {
 	return nil
 }
 
-// readSingle reads the single note: each time while it is the last one of a writer, and otherwise now and then.
-func (b *board) readSingle(ctx context.Context) error {
-	if !b.older(b.singleAt, singleEvery) && (b.single == nil || b.single.id() != b.writer().id()) {
-		return nil
-	}
-	var n note
-	err := within(ctx, b.limit, func(ctx context.Context) (err error) {
-		n, err = store.GetNote[note](ctx, b.notes.Archive, noteName(b.cluster))
-		return err
-	})
-	switch {
-	case err == nil:
-		b.single = &n
-	case errors.Is(err, store.ErrNotFound):
-		b.single = nil
-	case errors.Is(err, errSilent):
-		return err
-	}
-	b.singleAt = time.Now()
-	return nil
-}
-
 // greet says that this agent is there: at its start, and when a writer asks.
 func (b *board) greet(ctx context.Context) error {
 	asked := b.newest.Asks && b.writer() != nil && b.writer().Agent != b.self && !b.writer().Released
@@ -244,7 +203,6 @@ func (b *board) add(ctx context.Context, next func() (entry, error)) error {
 		if err != nil {
 			return err
 		}
-		e.Replaces = b.single.id()
 		err = within(ctx, b.limit, func(ctx context.Context) error { return b.notes.Put(ctx, b.position+1, e) })
 		if err == nil {
 			b.position, b.newest, b.unsure = b.position+1, e, true

@@ -179,20 +179,3 @@ func TestNotesSurviveMishaps(t *testing.T) {
 		})
 	}
 }
-
-// The note of a released agent that has died must not delay each later takeover.
-func TestSingleNoteCountsOnlyWhileItIsTheLast(t *testing.T) {
-	a, _ := inFolder(t)
-	replace := func(count uint64) {
-		must(t, store.PutNote(t.Context(), a, noteName(7), note{Agent: "old", Count: count})) //nolint:staticcheck // as 55795600 does
-	}
-	replace(1)
-	writer := join(t, a, "writer", false)
-	if replace(2); writer.look() != "old-2" {
-		t.Errorf("it reads %q", writer.look())
-	}
-	must(t, writer.say())
-	if got := join(t, a, "standby", false).look(); got != "writer-1" {
-		t.Errorf("after the takeover, a new agent reads %q", got)
-	}
-}

@@ -68,7 +68,6 @@ const (
 	patience    = 7   // without a new note, another agent takes over
 	storeLimit  = 5   // for a request about a note
 	uploadEvery = 3   // a standby tries to upload what a writer has left on its node; less than patience
-	singleEvery = 5   // an agent looks for a writer of 55795600
 	listEvery   = 150 // it checks its place in the notes
 	learnEvery  = 15  // the member list is read again
 	stuckAfter  = 30  // a writer that fails for so long leaves the work to another agent
@@ -286,7 +285,7 @@ func (a *Agent) writersNote(ctx context.Context, head segment.Revision) *note {
 	}
 	notes := append(slices.Clone(a.board.recent), last)
 	// If that writer knows more members, this agent is the one that is wrong: its member has lost its data.
-	ahead := func(n *note) bool { return n.Revision > head && 0 < n.Members && n.Members <= len(a.members.urls) }
+	ahead := func(n *note) bool { return n.Revision > head && n.Members <= len(a.members.urls) }
 	if slices.ContainsFunc(notes, ahead) {
 		var err error
 		if head, _, err = backup.Head(ctx, a.members.sources(), a.members.timeout); err != nil {

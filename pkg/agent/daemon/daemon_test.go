@@ -534,30 +534,6 @@ func TestAgentAloneAddsNoNotes(t *testing.T) {
 	}
 }
 
-// An agent of 55795600 reads only the note that its own kind replaces, so it takes over beside a newer writer.
-func TestYieldsToAReleasedAgent(t *testing.T) {
-	s := newSite(t, 1)
-	s.start(0, patient)
-	r := s.writerOf(s.put())
-	status, err := s.cluster.Open(0).Status(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	archive, count := s.archive(store.Keys{}), 0
-	replace := func(released bool) {
-		count++
-		note := json.RawMessage(fmt.Sprintf(`{"agent":"old","node":"old","count":%d,"revision":%d,"released":%t}`, count, s.put(), released))
-		if err := store.PutNote(t.Context(), archive, "writer-"+status.ClusterID.String(), note); err != nil { //nolint:staticcheck // as that build does
-			t.Fatal(err)
-		}
-	}
-	s.until("it stands by", func() bool { replace(false); return r.Report().Writer == "old" })
-	replace(true)
-	last := s.put()
-	s.writerOf(last)
-	s.wantWhole(last)
-}
-
 // A copy of the cluster has the same ID and a raised revision, and its agents reach the same store.
 func TestCopyHoldsOffNoAgent(t *testing.T) {
 	for members, writes := range map[int]bool{1: true, 3: false} { // with more members, the other one is the real cluster

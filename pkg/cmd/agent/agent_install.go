@@ -41,8 +41,8 @@ cluster can be rebuilt.
 On k3s and RKE2, keep the servers' token yourself. With an external etcd, the agents run beside the
 API servers.
 
-Run it again to change settings, to upgrade, after a node has joined, or to replace the single agent
-of an older manifest. The backup has no gap meanwhile. Settings that you leave out stay as they are.
+Run it again to change settings, to upgrade, or after a node has joined.
+The backup has no gap meanwhile. Settings that you leave out stay as they are.
 Rules and keys add up: 0 ends a rule, as in --keep-daily 0, and --drop-recipient removes a key.
 
 LOCATION is s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX for another S3 server, gs://…, azblob://…,
@@ -182,7 +182,7 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 		options.StoreCA = site.installed.Options().StoreCA
 	}
 	r = agent.Request{
-		Options: options, Load: o.programFor(site.cluster, options.Node), EtcdImage: imageOn(site.cluster, o.HelperImage), LastNode: site.lastNode,
+		Options: options, Load: o.programFor(site.cluster, options.Node), EtcdImage: imageOn(site.cluster, o.HelperImage),
 		CopyIfNotPulled: o.mayCopy(site), HasKey: o.NoEncryption || len(o.key.identities) > 0,
 	}
 	if o.Program != "" && !o.flags.Changed("image") {

@@ -18,7 +18,7 @@ import (
 // viewPlan shows what install will do.
 func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Plan, replaced []string) {
 	verb := "install"
-	if p.Updates || p.Replaces {
+	if p.Updates {
 		verb = "update"
 	}
 	s.Say(2, render.Cell{Text: fmt.Sprintf("plan: %s the continuous backup of etcd %q", verb, site.cluster.Name), Tone: render.Strong})
@@ -72,9 +72,6 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 		cli.ViewFact(s, "image", "%s", p.Image)
 	default:
 		cli.ViewFact(s, "image", "%s; %s", p.Image, o.fallback)
-	}
-	if p.Replaces {
-		cli.ViewFact(s, "replaces", "Deployment %s, once the new agents write", p.Name)
 	}
 	if p.Defrag != "" {
 		cli.ViewFact(s, "defrag", "a CronJob with the schedule %s", p.Defrag)

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -13,14 +12,11 @@ import (
 )
 
 // gitOpsOf returns the tool that has applied an agent from a repository, or "".
-func gitOpsOf(i agent.Installed) (tool string) {
-	if i.DaemonSet != nil {
-		tool = registry.GitOpsManager(i.DaemonSet.ObjectMeta)
+func gitOpsOf(i agent.Installed) string {
+	if i.DaemonSet == nil {
+		return ""
 	}
-	if i.Deployment != nil {
-		tool = cmp.Or(tool, registry.GitOpsManager(i.Deployment.ObjectMeta))
-	}
-	return tool
+	return registry.GitOpsManager(i.DaemonSet.ObjectMeta)
 }
 
 // respectGitOps refuses to change an agent that a tool would change back. With --overrule owner, it returns a warning instead.

@@ -22,14 +22,13 @@ func TestGitOpsOwnsItsAgent(t *testing.T) {
 		{metav1.ObjectMeta{Labels: map[string]string{"helm.toolkit.fluxcd.io/name": "backup"}}, "Flux"},
 		{metav1.ObjectMeta{ManagedFields: []metav1.ManagedFieldsEntry{{Manager: "kubectl-client-side-apply"}}}, ""},
 	} {
-		for _, installed := range []agent.Installed{{DaemonSet: &appsv1.DaemonSet{ObjectMeta: test.meta}}, {Deployment: &appsv1.Deployment{ObjectMeta: test.meta}}} {
-			_, err := (&agentOptions{}).respectGitOps(installed)
-			if (err == nil) != (test.tool == "") || err != nil && !strings.HasPrefix(err.Error(), test.tool) {
-				t.Errorf("%v: %v", test.meta, err)
-			}
-			if warnings, err := (&agentOptions{force: true}).respectGitOps(installed); err != nil || (warnings == nil) != (test.tool == "") {
-				t.Errorf("%v, with --overrule owner: %q, %v", test.meta, warnings, err)
-			}
+		installed := agent.Installed{DaemonSet: &appsv1.DaemonSet{ObjectMeta: test.meta}}
+		_, err := (&agentOptions{}).respectGitOps(installed)
+		if (err == nil) != (test.tool == "") || err != nil && !strings.HasPrefix(err.Error(), test.tool) {
+			t.Errorf("%v: %v", test.meta, err)
+		}
+		if warnings, err := (&agentOptions{force: true}).respectGitOps(installed); err != nil || (warnings == nil) != (test.tool == "") {
+			t.Errorf("%v, with --overrule owner: %q, %v", test.meta, warnings, err)
 		}
 	}
 }

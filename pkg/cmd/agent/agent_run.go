@@ -165,7 +165,7 @@ func (o *agentRunOptions) serve(a *daemon.Agent, id store.ArchiveID, written *ba
 	stopped := make(chan struct{})
 	serving.Go(func() { _ = own.Serve(listener) }) // if it ends early, the liveness probe fails
 	serving.Go(func() {
-		// An older agent has the port until it is replaced, and the backup must not wait for that.
+		// Another program may have the port for a while, and the backup must not wait for that.
 		for o.Metrics != "" {
 			if err := scraped.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
 				log(daemon.Error, "serve metrics: "+err.Error())

@@ -31,8 +31,7 @@ type agentSite struct {
 	k         *connect.Kubernetes
 	cluster   discover.Cluster
 	installed agent.Installed
-	lastNode  string // of a single agent that is installed
-	freePort  int    // one that no other agent has
+	freePort  int // one that no other agent has
 	shells    cli.PodShells
 	nodes     agent.Placement
 	warnings  []warning.Warning // for the plan
@@ -63,6 +62,9 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 		return nil, err
 	}
 	site.installed, err = site.Find(ctx, o.space, o.name)
+	if errors.Is(err, agent.ErrDeployment) {
+		return nil, refuseDeployment(o.space, o.name)
+	}
 	if err != nil && !errors.Is(err, agent.ErrHelm) {
 		return nil, err
 	}
@@ -75,9 +77,7 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 	}
 	taken := map[int]bool{}
 	for _, pod := range pods {
-		if other := agent.OptionsOf(pod.ObjectMeta, pod.Spec); other.Namespace == o.space && other.Name == o.name {
-			site.lastNode = cmp.Or(site.lastNode, pod.Spec.NodeName)
-		} else {
+		if other := agent.OptionsOf(pod.ObjectMeta, pod.Spec); other.Namespace != o.space || other.Name != o.name {
 			taken[other.Port] = true
 		}
 	}
@@ -85,6 +85,14 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 		site.freePort--
 	}
 	return site, nil
+}
+
+// refuseDeployment returns [agent.ErrDeployment] with the steps that remove it.
+func refuseDeployment(namespace, name string) error {
+	namespace, name = command.Quote(namespace), command.Quote(name)
+	return cli.WithHints(agent.ErrDeployment,
+		command.Textf("note its archive, keys and rules, which a new agent needs: kubectl get deployment -n %s %s -o yaml", namespace, name),
+		command.Textf("then stop its backup: kubectl delete deployment -n %s %s", namespace, name))
 }
 
 // nameAgent sets the agent's name and namespace, unless the user has given its name.

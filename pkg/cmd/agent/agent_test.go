@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"filippo.io/age"
-	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
@@ -91,7 +90,7 @@ func settled(t *testing.T, flags string, installed []string) (*installOptions, e
 	}
 	site := &agentSite{freePort: agent.DefaultPort}
 	if installed != nil {
-		site.installed.Deployment = agent.Objects(agent.Options{EnvFrom: "keys", SignKey: "signer", Args: installed})[0].(*appsv1.Deployment) //nolint:staticcheck // clusters still run this Deployment
+		site.installed.DaemonSet = agent.DaemonSet(agent.Options{EnvFrom: "keys", SignKey: "signer", Args: installed})
 	}
 	return o, o.settle(site)
 }

@@ -57,7 +57,7 @@ func agentLevel(b agent.Backup) health.Level {
 
 // InDoubt reports whether a backup is installed, and fails or has an agent that doesn't answer.
 func InDoubt(b agent.Backup) bool {
-	silent := func(a agent.Agent) bool { return a.Silent != "" && !a.Single }
+	silent := func(a agent.Agent) bool { return a.Silent != "" }
 	return b.State.Fails() || b.State == agent.Unknown && slices.ContainsFunc(b.Agents, silent)
 }
 
@@ -100,9 +100,6 @@ func AskAgents(ctx context.Context, k *connect.Kubernetes, cluster discover.Clus
 		}
 		return conn, err
 	}, pods, timeout)
-	reading, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	completeLocations(reading, k.Client.CoreV1(), agents, pods)
 	backups := agent.Judge(agents)
 	if HasNodeFiles(cluster) && !cluster.Owner.Managed {
 		noteFilesOff(backups, pods)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"testing"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -27,7 +26,7 @@ func TestFallbackArchive(t *testing.T) {
 		"one that signs":     {namespace: "kube-system", etcd: "main", location: "s3://a", want: "s3://a", signKey: "key"},
 	} {
 		installed := agent.Options{SignKey: test.signKey, Args: []string{"--archive", test.location, "--archive-name", "prod", "--archive-etcd", test.etcd}}
-		template := agent.Objects(installed)[0].(*appsv1.Deployment).Spec.Template //nolint:staticcheck // clusters still run this Deployment
+		template := agent.DaemonSet(installed).Spec.Template
 		pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
 		pod.Namespace, pod.Annotations, pod.Spec.NodeName = test.namespace, map[string]string{test.annotation: ""}, "node1"
 		var announced, read Archive
