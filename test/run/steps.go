@@ -72,7 +72,6 @@ func releaseSteps() []step {
 			only("^TestContractOf(MinIO|SeaweedFS|Ceph)$", tagged("stores", "./pkg/store")),
 			only("^TestMonthInALockedBucket$", tagged("stores", "./pkg/agent/daemon"))),
 		rare("older", "undelete, history, diff and at on older versions of Kubernetes and etcd", tagged("older", "./test/older")),
-		rare("released", "the released programs read and prune today's archive", tagged("older", "./test/released")),
 		rare("upgrade", "a kubeadm upgrade of three nodes is rolled back", tagged("older", "./test/upgrade")),
 		rare("image", "the image and the k9s plugins", call{dir: "test/image", packages: []string{"./..."}}, call{dir: "test/k9s", packages: []string{"./..."}}),
 		rare("testcluster", "the test cluster itself",

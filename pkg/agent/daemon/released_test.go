@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"encoding/json"
+	"path/filepath"
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
