@@ -16,13 +16,7 @@ import (
 )
 
 // HintedError is an error with its own next steps, which replace those of explain.
-type HintedError struct {
-	err   error
-	Hints []command.Text
-}
-
-func (e *HintedError) Error() string { return e.err.Error() }
-func (e *HintedError) Unwrap() error { return e.err }
+type HintedError = command.HintedError
 
 // WithHint adds the next step to err. explain adds the target's flags to commands in values.
 func WithHint(err error, format string, values ...any) error {
@@ -30,7 +24,7 @@ func WithHint(err error, format string, values ...any) error {
 }
 
 // WithHints is WithHint for several steps.
-func WithHints(err error, hints ...command.Text) error { return &HintedError{err, hints} }
+func WithHints(err error, hints ...command.Text) error { return command.WithHints(err, hints...) }
 
 // typed returns the command line that the user typed, without secrets.
 func typed(c *cobra.Command) command.Line {

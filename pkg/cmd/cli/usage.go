@@ -26,7 +26,7 @@ func (m Mistake) Hint(format string, values ...any) error {
 
 // Hints is hint for several steps.
 func (m Mistake) Hints(first command.Text, more ...command.Text) error {
-	return &UsageError{&HintedError{m.cause, append([]command.Text{first}, more...)}}
+	return &UsageError{&HintedError{Err: m.cause, Hints: append([]command.Text{first}, more...)}}
 }
 
 // seeHelp is hint for a command line that could not be parsed, and so can't be corrected.
