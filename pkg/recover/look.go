@@ -45,7 +45,7 @@ type Look struct {
 	New      int64  `json:"newRevision,omitempty"` // revision at which that recovery's data began
 }
 
-// Reaches returns about the revision that the node's data has at least, once its log is applied.
+// Reaches returns the revision that the node's data has at least, once its log is applied.
 func (l Look) Reaches() int64 { return l.Revision + l.Logged }
 
 // Look reads what is left on this node. It changes nothing. journal may be nil.
@@ -94,10 +94,27 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 		reason, _ := n.AskHealth(ctx, "exclude=NOSPACE&serializable=true") // etcd may be down
 		l.Corrupt = bytes.Contains(reason, []byte("CORRUPT"))
 		l.Term, l.Index, err = n.damage(ctx)
-		l.Logged, _ = restore.CommittedWrites(n.logOf(n.DataDir), data.Applied) // damage reports a log that can't be read
+		l.Logged = n.loggedWrites(ctx, data)
 	}
 	if err != nil {
 		l.Damage = err.Error()
 	}
 	return l, nil
+}
+
+// loggedWrites returns how many revisions the committed part of the log adds to the database. It counts only those that are
+// certain, so it is 0 if the data can't be read in time. damage reports data that can't be read at all.
+func (n *Node) loggedWrites(ctx context.Context, data *snapshot.DataDir) int64 {
+	ctx, cancel := context.WithTimeout(ctx, 3*checkLimit)
+	defer cancel()
+	p, err := pin(ctx, data.Database)
+	if err != nil {
+		return 0
+	}
+	defer p.close()
+	revision, err := restore.CommittedRevision(ctx, p.db, data.Applied, n.logOf(n.DataDir), n.DataDir)
+	if err != nil {
+		return 0
+	}
+	return max(revision-data.Revision, 0)
 }

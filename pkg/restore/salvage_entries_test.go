@@ -19,8 +19,24 @@ import (
 // stoppedWith returns the data directory of a member whose log has committed entries that its database lacks.
 func stoppedWith(t *testing.T, requests ...[]byte) string {
 	t.Helper()
+	return stoppedAfter(t, []*etcdserverpb.PutRequest{{Key: []byte("first")}}, requests...)
+}
+
+// stoppedAfter is stoppedWith for a database with these keys, and their leases.
+func stoppedAfter(t *testing.T, stored []*etcdserverpb.PutRequest, requests ...[]byte) string {
+	t.Helper()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
-	etcdtest.Put(t, cluster.Open(0).Raw(), "first", "v")
+	conn := cluster.Open(0).Raw().ActiveConnection()
+	for _, put := range stored {
+		if put.Lease != 0 {
+			if _, err := etcdserverpb.NewLeaseClient(conn).LeaseGrant(t.Context(), &etcdserverpb.LeaseGrantRequest{ID: put.Lease, TTL: 600}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, err := etcdserverpb.NewKVClient(conn).Put(t.Context(), put); err != nil {
+			t.Fatal(err)
+		}
+	}
 	cluster.Members[0].Stop()
 	dir := cluster.Members[0].Dir
 	log, err := wal.Open(zap.NewNop(), usualLogDir(dir), &walpb.Snapshot{Index: new(uint64(0)), Term: new(uint64(0))})
@@ -57,12 +73,8 @@ func TestSalvageSkipsRequestsOfTheOldAPI(t *testing.T) {
 	if err != nil || s.Database != 2 || s.Revision != 3 {
 		t.Fatalf("%+v, %v", s, err)
 	}
-	data, err := snapshot.ReadDataDir(t.Context(), filepath.Join(dir, "member", "snap", "db"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if writes, err := CommittedWrites(usualLogDir(dir), data.Applied); writes != 1 || err != nil {
-		t.Errorf("%d committed writes, want 1: %v", writes, err)
+	if revision := committedRevision(t, dir); revision != 3 {
+		t.Errorf("the committed revision is %d, want 3", revision)
 	}
 }
 

@@ -76,19 +76,3 @@ func LogEndIn(dir string) (term, index uint64, err error) {
 	last := log.entries[len(log.entries)-1]
 	return last.GetTerm(), last.GetIndex(), nil
 }
-
-// CommittedWrites counts the writes that a log has as committed after the index that its database has applied. Each adds a
-// revision, unless it is a transaction that changes nothing.
-func CommittedWrites(dir string, applied uint64) (writes int64, err error) {
-	log, err := readLog(dir, applied)
-	if err != nil {
-		return 0, err
-	}
-	for _, entry := range log.entries {
-		pending := entry.GetIndex() > applied && entry.GetIndex() <= log.hard.GetCommit()
-		if pending && isRequest(entry) && mayWrite(entry) {
-			writes++
-		}
-	}
-	return writes, nil
-}
