@@ -29,15 +29,28 @@ type DataSource struct {
 	Chosen   bool
 }
 
+// name returns what the plan and the question call the data. file is the snapshot that the request names.
+func (s DataSource) name(file string) string {
+	return map[SourceKind]string{
+		NodeData:     "the data of " + s.Member,
+		DamagedData:  "the damaged data of " + s.Member,
+		RunningEtcd:  "the running etcd",
+		SnapshotFile: file,
+		ArchiveState: "the archive",
+		OldData:      "the data from before the recovery",
+		OlderData:    "the data from before an earlier recovery",
+	}[s.Kind]
+}
+
 // ArchiveSource is the state that a request has found in its archive.
 type ArchiveSource struct {
 	Plan    *restore.ArchivePlan
 	Highest int64 // the highest revision of all timelines
 }
 
-// planningChoose returns the data that replaces the cluster's: what the request names, or else what loses the least. The first
+// chooseData returns the data that replaces the cluster's: what the request names, or else what loses the least. The first
 // node has the newest data. archive is nil unless the request names one.
-func planningChoose(nodes []*Remote, r Wish, archive *ArchiveSource) (SourceKind, error) {
+func chooseData(nodes []*Remote, r Request, archive *ArchiveSource) (SourceKind, error) {
 	first := nodes[0]
 	switch {
 	case r.Back:
@@ -48,7 +61,7 @@ func planningChoose(nodes []*Remote, r Wish, archive *ArchiveSource) (SourceKind
 		return NodeData, nil
 	case archive != nil:
 		return ArchiveState, nil
-	case r.namesBackup():
+	case r.sendsBackup():
 		return SnapshotFile, nil
 	}
 	return NodeData, nil
@@ -56,7 +69,7 @@ func planningChoose(nodes []*Remote, r Wish, archive *ArchiveSource) (SourceKind
 
 // chooseOld returns what an undo goes back to. If the last recovery was given up, that may be months old, so a person
 // must see the warning.
-func chooseOld(n *Remote, r Wish) (SourceKind, error) {
+func chooseOld(n *Remote, r Request) (SourceKind, error) {
 	switch givenUp := n.Old > 1 && n.State.Phase == Returned && n.State.Plan.Undoes == ""; {
 	case !givenUp:
 		return OldData, nil

@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Survivor is the newest data that is left on the nodes.
@@ -26,7 +27,7 @@ type Comparison struct {
 	// Newer is the newest state that can be restored, if that is in an archive, and Known is that archive. The caller closes it.
 	Newer *source.Plan
 	Known source.Known
-	// Archive is for [Propose]: Newer, or else the newest archive. It is nil if there is none.
+	// Archive is Newer, or else the newest archive. It is nil if there is none.
 	Archive *ArchiveSource
 	// Unused has an error for each archive that may have a newer state, and can't be used.
 	Unused []error
@@ -43,6 +44,87 @@ type OrderError struct {
 func (e *OrderError) Error() string {
 	return fmt.Sprintf("it is not known whether %s, is the newest: it has a higher revision, but ends at %s, and the cluster went on until %s",
 		e.Archive, e.Archive.End.Time.UTC().Format(time.RFC3339), e.Other.Time.UTC().Format(time.RFC3339))
+}
+
+// UnusedArchiveError refuses a recovery because an archive may have the newest data, and can't be used.
+type UnusedArchiveError struct {
+	Err error // of each such archive
+	// NoOtherData means that there is nothing else to start from. Otherwise [Request.SkipsUnusable] is a way out.
+	NoOtherData bool
+}
+
+func (e *UnusedArchiveError) Unwrap() error { return e.Err }
+
+func (e *UnusedArchiveError) Error() string {
+	return "nothing was changed, because the newest writes could be lost:\n" + e.Err.Error()
+}
+
+// archiveFor returns the archive's state that a recovery of all nodes restores or compares, if there is one. Newer is also
+// set for an archive that the request names, whatever its age.
+func (r *Request) archiveFor(ctx context.Context, nodes []*Remote) (Comparison, error) {
+	switch {
+	case r.Source.NamesArchive():
+		plan, err := source.PlanArchive(ctx, r.Source, r.Moment)
+		if err != nil {
+			return Comparison{}, err
+		}
+		return Comparison{Newer: plan, Archive: &ArchiveSource{Plan: plan.ArchivePlan, Highest: plan.Highest}}, nil
+	case r.hasSource(), r.Back, Quorum(nodes) && !Revived(nodes):
+		return Comparison{}, nil
+	}
+	left := Survivor{Member: nodes[0].Member}
+	left.Trail, left.Err = TrailOf(ctx, nodes[0]) // even damaged data may name the agent
+	if nodes[0].HasData() {
+		left.Revision = nodes[0].Reaches()
+	} else {
+		left.Trail.Cluster = "" // it may be that of an etcd which has started anew
+	}
+	return r.findNewest(ctx, left)
+}
+
+// findNewestHere is findNewest for the data of the node that this process runs on.
+func (r *Request) findNewestHere(ctx context.Context, journal *Journal) error {
+	look, err := r.Node.Look(ctx, journal)
+	if err != nil || look.Damage != "" { // the review refuses damaged data
+		return err
+	}
+	left := Survivor{Member: look.Member, Revision: look.Reaches()}
+	left.Trail, left.Err = r.Node.Trail(ctx)
+	c, err := r.findNewest(ctx, left)
+	if c.Archive != nil {
+		r.Highest = c.Archive.Highest
+	}
+	if c.Newer != nil {
+		return c.Newer.Close()
+	}
+	return err
+}
+
+// findNewest compares the data that is left with every known archive, and makes a newer one the source. Each recovery for
+// which the user names no backup passes here.
+func (r *Request) findNewest(ctx context.Context, left Survivor) (Comparison, error) {
+	spec := r.Source
+	spec.Agent = r.Agent
+	r.Progress.Waiting("looking for an archive with newer data")
+	c := CompareArchives(ctx, spec, left)
+	err := ctx.Err()
+	if err == nil && c.Unused != nil && !r.SkipsUnusable {
+		err = &UnusedArchiveError{Err: errors.Join(c.Unused...), NoOtherData: left.Revision == 0 && c.Newer == nil}
+	}
+	if err != nil {
+		if c.Newer != nil {
+			_ = c.Newer.Close() // only read
+		}
+		return Comparison{}, err
+	}
+	for _, unused := range c.Unused {
+		r.Progress.Warn(warning.Advisory("as --overrule says, the recovery goes on although %v", unused))
+	}
+	if c.Newer != nil {
+		r.Progress.Found(c.Known)
+		r.Source.Archive, r.Moment = c.Known.Reader, source.Latest()
+	}
+	return c, nil
 }
 
 // CompareArchives looks for newer data than the survivor's in every archive that s or the survivor names. It needs a private key

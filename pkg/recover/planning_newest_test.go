@@ -22,7 +22,7 @@ func TestTheLogCountsAgainstAnArchive(t *testing.T) {
 	for logged, want := range map[int64]SourceKind{0: ArchiveState, 4: ArchiveState, 5: NodeData} {
 		nodes := twoNodes(50, 40)
 		nodes[0].Logged = logged
-		if got, err := planningChoose(nodes, archiveOnly, archiveAt(10, 55)); got != want || err != nil {
+		if got, err := chooseData(nodes, archiveOnly, archiveAt(10, 55)); got != want || err != nil {
 			t.Errorf("with %d writes in the log: %v, want %v: %v", logged, got, want, err)
 		}
 	}

@@ -9,12 +9,14 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// ExamineNode is [Proposal.Examine] for what one node can find out by itself.
-func ExamineNode(ctx context.Context, n *Node, r Wish, overruled []nodecheck.ObstacleKind) error {
+// ExamineNode refuses a request for the obstacles that one node can find by itself.
+func ExamineNode(ctx context.Context, n *Node, r Request) error {
 	found := n.Obstacles()
-	if r.Snapshot == "" && !r.namesBackup() && !r.Survivor && !r.Back { // it takes part in another node's recovery
+	hasBackup := r.Snapshot != "" || r.sendsBackup()
+	if !hasBackup && !r.Survivor && !r.Back { // it takes part in another node's recovery
 		found = slices.Concat(found, n.Own(nodecheck.PeerCertificates(n.Runner())...), n.Own(nodecheck.Servers(ctx, n.Runner())...))
 	}
 	if r.DryRun { // a real run begins with both
@@ -23,7 +25,7 @@ func ExamineNode(ctx context.Context, n *Node, r Wish, overruled []nodecheck.Obs
 			found = append(found, n.Lacks(Needs{Size: info.Size()})...)
 		}
 	}
-	if err := RefuseObstacles(found, overruled); err != nil || !r.Survivor {
+	if err := RefuseObstacles(found, r.Overruled); err != nil || !r.Survivor {
 		return err
 	}
 	return n.CheckSurvivor(ctx, r.Options)
@@ -54,9 +56,9 @@ func (e *SilentError) Error() string {
 	return fmt.Sprintf("%v: %s must take part, but no machine answers there", ErrRefused, strings.Join(e.Members, " and "))
 }
 
-// PlanOnNode chooses the members of the recovery that a node proposes, and checks what depends on them and on the backup.
+// chooseMembersHere chooses the members of the recovery that a node proposes, and checks what depends on them and on the backup.
 // backup is nil if the data is the node's own.
-func PlanOnNode(ctx context.Context, left Look, backup *Review, lost []string, overruled []nodecheck.ObstacleKind) (p NodeCall, err error) {
+func chooseMembersHere(ctx context.Context, left Look, backup *Review, lost []string, overruled []nodecheck.ObstacleKind) (p NodeCall, err error) {
 	host, lists := left.Runner(), left.Lists
 	found := slices.Clone(left.Obstacles)
 	if backup != nil {
@@ -90,43 +92,32 @@ func PlanOnNode(ctx context.Context, left Look, backup *Review, lost []string, o
 
 // QuestionOnNode returns what a person must agree to on one node. There is no question if the node only takes part in a
 // recovery, or resumes one. journal may be nil.
-func QuestionOnNode(journal *Journal, o Options) Question {
+func QuestionOnNode(journal *Journal, o Options) question {
 	finished := journal != nil && journal.State.Plan != nil && (journal.State.Phase == Done || !journal.UnderWay() && journal.State.Plan.Undoes != "")
 	resumes := journal.UnderWay() && (o.Snapshot == "" || journal.State.Phase != Joined) // until then, another snapshot replaces the plan
 	switch {
 	case resumes && len(journal.State.Plan.Among(o.Lost)) > 0:
-		return AskLostMeanwhile
+		return askLostMeanwhile
 	case resumes && !o.Back:
-		return NoQuestion
+		return noQuestion
 	case o.Back && finished:
-		return AskUndo
+		return askUndo
 	case o.Survivor && o.Snapshot == "":
-		return AskOwnData
+		return askOwnData
 	case o.Snapshot != "":
-		return AskSnapshot
+		return askSnapshot
 	}
-	return NoQuestion
+	return noQuestion
 }
 
-// Prover returns the member whose node tests the control plane after a recovery: the one that had the data, unless it
-// was lost meanwhile.
-func Prover(plan *Plan, lost []string) string {
-	for _, m := range plan.Members {
-		if slices.Contains(lost, plan.From) && !slices.Contains(lost, m.Name) {
-			return m.Name
-		}
+// warnOnNode reports the risks of restoring a backup on one node. revision is that of the node's own data, or 0 if it can't
+// be read.
+func (p Progress) warnOnNode(revision int64, backup *Review) {
+	if revision < backup.Revision {
+		p.Warn(warning.Advisory("this node's data is older than the backup, or lost; switch off any control plane node that is not among the members below, " +
+			"or there will be two clusters"))
 	}
-	return plan.From
-}
-
-// WarningsOnNode returns the risks of restoring a backup on one node. Pass the revision of the node's own data, or 0 if
-// it can't be read.
-func WarningsOnNode(revision int64, backup *Review) []Warning {
-	switch {
-	case revision < backup.Revision:
-		return []Warning{WarnBackupMembers, WarnMovedPods}
-	case revision == backup.Revision:
-		return []Warning{WarnMovedPods}
+	if revision <= backup.Revision {
+		p.WarnOfMovedPods(backup.EncryptedPods)
 	}
-	return nil
 }

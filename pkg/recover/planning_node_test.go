@@ -22,7 +22,8 @@ func TestExamineNode(t *testing.T) {
 	}
 	defer listener.Close()
 	examine := func(o Options) error {
-		return ExamineNode(t.Context(), n, Wish{Options: o, DryRun: true}, nodecheck.Uncertain())
+		o.Overruled = nodecheck.Uncertain()
+		return ExamineNode(t.Context(), n, Request{Options: o, DryRun: true})
 	}
 	if err := examine(Options{}); err != nil {
 		t.Error(err)
@@ -43,14 +44,15 @@ func TestPlanOnNodeWithASilentMember(t *testing.T) {
 	left.Lists = []MemberList{{Source: ListedByData, Binding: true, Members: []ListedMember{
 		own, {Name: "down", PeerURLs: []string{"https://127.0.0.1:2"}}, {Name: "gone", PeerURLs: []string{"https://127.0.0.1:99999"}}, // it can't be dialed
 	}}}
-	_, err := PlanOnNode(t.Context(), left, nil, nil, nil)
+	_, err := chooseMembersHere(t.Context(), left, nil, nil, nil)
 	if silent, ok := errors.AsType[*SilentError](err); !ok || !slices.Equal(silent.Members, []string{"gone"}) {
 		t.Errorf("it ends with %v", err)
 	}
-	if p, err := PlanOnNode(t.Context(), left, nil, []string{"gone"}, []nodecheck.ObstacleKind{nodecheck.CertificateKind}); err != nil || len(p.Members) != 2 {
+	overruled := []nodecheck.ObstacleKind{nodecheck.CertificateKind}
+	if p, err := chooseMembersHere(t.Context(), left, nil, []string{"gone"}, overruled); err != nil || len(p.Members) != 2 {
 		t.Errorf("named as lost: %v, %v", p.Members, err)
 	}
-	if p, err := PlanOnNode(t.Context(), left, nil, nil, nodecheck.Uncertain()); err != nil || len(p.Members) != 3 {
+	if p, err := chooseMembersHere(t.Context(), left, nil, nil, nodecheck.Uncertain()); err != nil || len(p.Members) != 3 {
 		t.Errorf("overruled: %v, %v", p.Members, err)
 	}
 }

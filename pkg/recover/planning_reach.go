@@ -3,12 +3,71 @@ package recover
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
+
+// Access is the way to the control plane nodes from another machine.
+type Access struct {
+	Targets []node.Target
+	// TargetsOf returns the targets for members, each with the name of its Node. A backup may be older than a member, or
+	// lack its name, so the nodes may know of more than Targets has.
+	TargetsOf func([]ListedMember) []node.Target
+	Program   *node.Binary // is copied to each node
+	Lost      []string     // as in [Options]
+	// OnlyLooks means that nothing will be changed, so a node that can't take part is no reason to stop.
+	OnlyLooks bool
+	Notice    func(string) // is called from several goroutines
+}
+
+// UnreachedError means that no node has answered, or that one has refused to let the user become root.
+type UnreachedError struct {
+	Err  error // of each target
+	None bool  // no node has answered
+}
+
+func (e *UnreachedError) Error() string { return fmt.Sprint(e.Err) } // without targets, Err is nil
+func (e *UnreachedError) Unwrap() error { return e.Err }
+
+// Reach copies this program to the control plane nodes, and looks at what is left there. It returns those that answer, the
+// one with the newest data first. The others get a warning, unless no recovery could begin without them.
+func Reach(ctx context.Context, a Access) ([]*Remote, error) {
+	nodes, failed := OpenNodesWith(ctx, a.Targets, a.Program, a.Notice)
+	more := slices.DeleteFunc(a.TargetsOf(UnreachedNodes(nodes)), func(t node.Target) bool {
+		return slices.ContainsFunc(a.Targets, func(tried node.Target) bool { return tried.Name == t.Name })
+	})
+	if len(more) > 0 {
+		nodes, failed = OpenNodesWith(ctx, slices.Concat(a.Targets, more), a.Program, a.Notice)
+	}
+	err := errors.Join(failed...)
+	none, startsAnew := len(nodes) == 0, !a.OnlyLooks && UnderWay(nodes) == nil
+	unfit := Refuses(err) || node.CannotRun(err)
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case errors.Is(err, ErrProgram), unfit && (none || startsAnew):
+		return nil, err
+	case none, errors.As(err, new(*node.SudoError)) && len(a.Lost) == 0 && startsAnew: // that node is not lost
+		return nil, &UnreachedError{Err: err, None: none}
+	}
+	for _, err := range failed {
+		a.Notice(warning.AdvisoryLine("%s", err))
+	}
+	return nodes, nil
+}
+
+// Refuses reports whether a node has answered, but can't take part.
+func Refuses(err error) bool {
+	return errors.Is(err, ErrRefused) || errors.Is(err, nodecheck.ErrUnsupported) || errors.As(err, new(*node.ByHandError))
+}
 
 // MembersOf returns the members whose nodes are tried for a snapshot. If its member list lacks names, its Nodes have them.
 // Each has the name of its Node.

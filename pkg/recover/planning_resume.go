@@ -12,13 +12,14 @@ import (
 type Earlier struct {
 	// UnderWay means that a node has not finished it. Otherwise only its result is still to be shown.
 	UnderWay bool
-	// Revision and Question are set if it is under way.
+	// Revision is set if it is under way.
 	Revision int64
-	Question Question
-	// Abandoned means that the request gives it up. An undo of a finished recovery is not given up, but goes on.
-	Abandoned bool
-	// Rebuild means that it is that of a machine without old data.
-	Rebuild bool
+
+	question question
+	// abandoned means that the request gives it up. An undo of a finished recovery is not given up, but goes on.
+	abandoned bool
+	// rebuild means that it is that of a machine without old data.
+	rebuild bool
 
 	jobs        []RemoteJob // if it is under way
 	unseen      []*Remote   // if not: the nodes with a result
@@ -29,7 +30,7 @@ type Earlier struct {
 // NextAction returns the earlier recovery that the request continues or abandons, or nil if a new one may start. It returns
 // [ErrOther] if the request names a backup while another recovery is under way, and [ErrNodes] if the
 // nodes don't belong together. It does no I/O.
-func NextAction(nodes []*Remote, r Wish) (*Earlier, error) {
+func NextAction(nodes []*Remote, r Request) (*Earlier, error) {
 	if err := CheckNodes(nodes, r.Lost); err != nil {
 		return nil, err
 	}
@@ -42,35 +43,37 @@ func NextAction(nodes []*Remote, r Wish) (*Earlier, error) {
 	}
 	last := unseen[0].State
 	return &Earlier{
-		Abandoned: r.Back && last.Phase == Returned && last.Plan.Undoes == "", Rebuild: last.Bare,
+		abandoned: r.Back && last.Phase == Returned && last.Plan.Undoes == "", rebuild: last.Bare,
 		unseen: unseen, giveUpAfter: r.GiveUpAfter, unreached: Unreached(nodes, last.Plan, r.Lost),
 	}, nil
 }
 
 // resume returns how the unfinished recovery of the node busy goes on.
-func resume(nodes []*Remote, busy *Remote, r Wish) (*Earlier, error) {
+func resume(nodes []*Remote, busy *Remote, r Request) (*Earlier, error) {
 	plan, job := busy.State.Plan, r.job()
 	other := busy.Request != job.Request
-	if other && r.namesBackup() {
+	if other && r.sendsBackup() {
 		return nil, fmt.Errorf("%w, to revision %d", ErrOther, plan.Revision)
 	}
-	e := &Earlier{UnderWay: true, Revision: plan.Revision, Abandoned: r.Back && plan.Undoes == "", unreached: Unreached(nodes, plan, r.Lost)}
-	if e.Rebuild = busy.State.Bare; other && !r.Back {
-		e.Question, job.Request = AskFinishOther, busy.Request
+	e := &Earlier{UnderWay: true, Revision: plan.Revision, abandoned: r.Back && plan.Undoes == "", unreached: Unreached(nodes, plan, r.Lost)}
+	e.rebuild = busy.State.Bare
+	if other && !r.Back {
+		e.question, job.Request = askFinishOther, busy.Request
 	}
 	if len(plan.Among(r.Lost)) > 0 {
-		e.Question = AskLostMeanwhile
+		e.question = askLostMeanwhile
 	}
 	e.jobs = Resume(nodes, job)
 	return e, nil
 }
 
-// Finish lets the nodes go on, and waits for their result. notice gets what they report, from several goroutines.
-func (e *Earlier) Finish(ctx context.Context, notice func(string)) (proof *Proof, err error) {
+// finish lets the nodes go on, and waits for their result. notice gets what they report, from several goroutines.
+func (e *Earlier) finish(ctx context.Context, notice func(string)) (_ Result, err error) {
+	var proof *Proof
 	if e.UnderWay {
 		proof, err = RunOnNodes(ctx, e.jobs, notice)
 	} else {
 		proof, err = FollowNodes(ctx, e.unseen, e.giveUpAfter, notice)
 	}
-	return proof, cmp.Or(err, e.unreached)
+	return Result{Proof: proof, GivenUp: proof == nil && e.abandoned, KeepsOldData: !e.rebuild}, cmp.Or(err, e.unreached)
 }

@@ -3,11 +3,41 @@ package recover
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
+
+// OpenFile sets File to the snapshot that Source names, and verifies it. The caller closes it, unless there is an error.
+func (r *Request) OpenFile(ctx context.Context) error {
+	file, err := source.ForNode(ctx, r.Source, r.Moment)
+	if err != nil {
+		return err
+	}
+	r.Progress.warnOf(file.File.Warnings)
+	if file.File.Contents.Partial {
+		_ = file.Close() // only read
+		return ErrPartial
+	}
+	r.File = file
+	return nil
+}
+
+// Send gives a node the request's file, or the archive's state if archive is not nil.
+func (r Request) Send(ctx context.Context, to *Remote, archive *source.Plan) (*Review, error) {
+	r.Progress.Notice(fmt.Sprintf("sending the backup to %s, and checking it there", to.Member))
+	if archive == nil {
+		return SendFile(ctx, to, r.File)
+	}
+	var review *Review
+	err := archive.WithBase(ctx, func() (err error) {
+		review, err = SendArchive(ctx, to, archive.Archive, archive.ArchivePlan)
+		return err
+	})
+	return review, err
+}
 
 // SendFile gives a node a snapshot from [source.ForNode].
 func SendFile(ctx context.Context, to *Remote, from *source.Restorable) (*Review, error) {

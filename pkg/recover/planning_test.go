@@ -1,15 +1,17 @@
 package recover
 
 import (
-	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // change alters the nodes a and b.
@@ -38,7 +40,7 @@ func recovered(phase Phase, undoes string) change {
 }
 
 // requested gives the nodes a recovery of members, for a request.
-func requested(r Wish, phase Phase, members ...string) change {
+func requested(r Request, phase Phase, members ...string) change {
 	return func(a, b *Remote) {
 		plan := &Plan{ID: "plan", Revision: 70}
 		for _, name := range members {
@@ -56,23 +58,27 @@ func archiveAt(base, revision segment.Revision) *ArchiveSource {
 	return a
 }
 
+func archiveIn(location string) source.Spec {
+	return source.Spec{Archive: source.Archive{Location: location}}
+}
+
 var (
-	newest      = Wish{}
-	file        = Wish{FileID: "f00", Options: Options{Snapshot: "on-this-machine.db"}}
-	archiveTime = Wish{Archive: "dir", Time: "15m"}
-	archiveOnly = Wish{Archive: "dir", IfNewer: true}
-	undo        = Wish{Options: Options{Back: true}}
+	newest      = Request{}
+	file        = Request{File: &source.Restorable{ID: "f00"}, Options: Options{Snapshot: "on-this-machine.db"}}
+	archiveTime = Request{Source: archiveIn("dir"), Time: "15m"}
+	archiveOnly = Request{Source: archiveIn("dir"), IfNewer: true}
+	undo        = Request{Options: Options{Back: true}}
 )
 
 // A node may have stored the ID with an earlier release.
 func TestRequestID(t *testing.T) {
-	for want, r := range map[string]Wish{
+	for want, r := range map[string]Request{
 		"newest data":                     newest,
 		"undo":                            undo,
-		"snapshot f00 at 0 2m":            {FileID: "f00", Time: "2m"},
-		"snapshot f00 at 7":               {FileID: "f00", Revision: 7},
+		"snapshot f00 at 0 2m":            {File: &source.Restorable{ID: "f00"}, Time: "2m"},
+		"snapshot f00 at 7":               {File: &source.Restorable{ID: "f00"}, Revision: 7},
 		"archive dir  at 0 15m":           archiveTime,
-		"archive s3://b/p timeline at 7 ": {Archive: "s3://b/p?region=x", Timeline: "timeline", Revision: 7},
+		"archive s3://b/p timeline at 7 ": {Source: archiveIn("s3://b/p?region=x"), Timeline: "timeline", Revision: 7},
 	} {
 		if got := r.ID(); got != want {
 			t.Errorf("%q, want %q", got, want)
@@ -80,13 +86,13 @@ func TestRequestID(t *testing.T) {
 	}
 }
 
-func TestPlanningChoose(t *testing.T) {
-	confirmed := Wish{Options: undo.Options, Confirmed: true}
-	preview := Wish{Options: undo.Options, Confirmed: true, DryRun: true}
+func TestChooseData(t *testing.T) {
+	confirmed := Request{Options: undo.Options, Confirmed: true}
+	preview := Request{Options: undo.Options, Confirmed: true, DryRun: true}
 	for _, test := range []struct {
 		name    string
 		nodes   []*Remote
-		request Wish
+		request Request
 		archive *ArchiveSource
 		want    SourceKind
 		err     error
@@ -105,24 +111,35 @@ func TestPlanningChoose(t *testing.T) {
 		{"the same, as a dry run", twoNodes(100, 90, recovered(Returned, "")), preview, nil, OlderData, nil},
 		{"undo after an undo was given up", twoNodes(100, 90, recovered(Returned, "x")), confirmed, nil, OldData, nil},
 	} {
-		if got, err := planningChoose(test.nodes, test.request, test.archive); got != test.want || !errors.Is(err, test.err) {
+		if got, err := chooseData(test.nodes, test.request, test.archive); got != test.want || !errors.Is(err, test.err) {
 			t.Errorf("%s: %d, %v; want %d, %v", test.name, got, err, test.want, test.err)
 		}
 	}
 }
 
+// The warnings of a plan, by their first words.
+const (
+	warnsOfKubelets = "don't restart kubelets"
+	warnsOfPods     = "a pod that"
+	warnsOfMembers  = "this node's data"
+	warnsOfUndone   = "the last recovery"
+)
+
+// noteWarnings returns a Progress that keeps the first three words of each warning.
+func noteWarnings(noted *[]string) Progress {
+	return Progress{Warn: func(w warning.Warning) { *noted = append(*noted, strings.Join(strings.Fields(w.String())[:3], " ")) }}
+}
+
 // prepare plans with a node that answers review to a backup.
-func prepare(t *testing.T, nodes []*Remote, r Wish, archive *ArchiveSource, review *Review) (*Proposal, []Warning, error) {
+func prepare(t *testing.T, nodes []*Remote, r Request, archive *ArchiveSource, review *Review) (_ *ClusterPlan, warnings []string, _ error) {
 	t.Helper()
-	var warnings []Warning
-	p, err := Propose(t.Context(), nodes, r, archive, Callbacks{
-		Send: func(_ context.Context, to *Remote) (*Review, error) {
-			if review == nil || to != nodes[0] {
-				t.Fatalf("a backup is sent to %s", to.Member)
-			}
-			return review, nil
-		},
-		Warn: func(w Warning, _ *Review) { warnings = append(warnings, w) },
+	p := &ClusterPlan{Nodes: nodes}
+	r.Progress = noteWarnings(&warnings)
+	err := p.makeJobs(r, archive, func(to *Remote) (*Review, error) {
+		if review == nil || to != nodes[0] {
+			t.Fatalf("a backup is sent to %s", to.Member)
+		}
+		return review, nil
 	})
 	return p, warnings, err
 }
@@ -130,15 +147,15 @@ func prepare(t *testing.T, nodes []*Remote, r Wish, archive *ArchiveSource, revi
 func TestPrepare(t *testing.T) {
 	a, b := DataSource{Kind: NodeData, Member: "a", Revision: 100}, DataSource{Kind: NodeData, Member: "b", Revision: 90}
 	chosenA, running := DataSource{NodeData, "a", 100, true}, DataSource{Kind: RunningEtcd, Revision: 100}
-	moved := []Warning{WarnMovedPods}
+	moved := []string{warnsOfKubelets, warnsOfPods}
 	for _, test := range []struct {
 		name     string
 		nodes    []*Remote
-		request  Wish
+		request  Request
 		archive  *ArchiveSource
 		backup   int64 // its revision; 0 if none may be sent
 		sources  []DataSource
-		warnings []Warning
+		warnings []string
 		noUndo   bool
 	}{
 		{name: "the newest node", nodes: twoNodes(100, 90), sources: []DataSource{chosenA, b}},
@@ -165,7 +182,7 @@ func TestPrepare(t *testing.T) {
 		{name: "undo", nodes: twoNodes(100, 90, quorum, recovered(Done, "")), request: undo, sources: []DataSource{running, {OldData, "", 50, true}}},
 		{
 			name: "undo after giving up", nodes: twoNodes(100, 90, recovered(Returned, "")), request: undo,
-			sources: []DataSource{a, b, {OlderData, "", 50, true}}, warnings: []Warning{WarnAlreadyUndone},
+			sources: []DataSource{a, b, {OlderData, "", 50, true}}, warnings: []string{warnsOfUndone},
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -174,12 +191,13 @@ func TestPrepare(t *testing.T) {
 				review = &Review{SHA256: "received", Revision: test.backup}
 			}
 			p, warnings, err := prepare(t, test.nodes, test.request, test.archive, review)
-			if err != nil || len(p.jobs) != 2 || !slices.Equal(p.Sources, test.sources) || !slices.Equal(warnings, test.warnings) || p.CanUndo() == test.noUndo {
-				t.Fatalf("%v, %d jobs, sources %v, warnings %v, undo %t", err, len(p.jobs), p.Sources, warnings, p.CanUndo())
+			asWanted := slices.Equal(p.sources, test.sources) && slices.Equal(warnings, test.warnings) && p.canUndo() != test.noUndo
+			if err != nil || len(p.jobs) != 2 || !asWanted {
+				t.Fatalf("%v, %d jobs, sources %v, warnings %v, undo %t", err, len(p.jobs), p.sources, warnings, p.canUndo())
 			}
 			job := p.jobs[0]
-			if job.Survivor != (p.Chosen().Kind == NodeData) || (job.Received == "received") != (review != nil) || job.Back != test.request.Back {
-				t.Errorf("%+v is shown, but the job is %+v", p.Chosen(), job)
+			if job.Survivor != (p.chosen().Kind == NodeData) || (job.Received == "received") != (review != nil) || job.Back != test.request.Back {
+				t.Errorf("%+v is shown, but the job is %+v", p.chosen(), job)
 			}
 			if job.Request != test.request.ID() || job.Snapshot != "" || (job.Highest == 900) != (test.archive != nil) {
 				t.Errorf("the job is %+v", job)
@@ -191,7 +209,7 @@ func TestPrepare(t *testing.T) {
 func TestPrepareRefuses(t *testing.T) {
 	for _, test := range []struct {
 		nodes   []*Remote
-		request Wish
+		request Request
 		archive *ArchiveSource
 		want    error
 	}{
@@ -199,7 +217,7 @@ func TestPrepareRefuses(t *testing.T) {
 		{twoNodes(100, 90, quorum), archiveOnly, archiveAt(10, 120), ErrQuorum},
 		{twoNodes(1, 0), newest, nil, ErrNoData},
 		{twoNodes(100, 90), undo, nil, ErrNoOldData},
-		{twoNodes(100, 90, recovered(Returned, "")), Wish{Options: undo.Options, Confirmed: true}, nil, ErrUndone},
+		{twoNodes(100, 90, recovered(Returned, "")), Request{Options: undo.Options, Confirmed: true}, nil, ErrUndone},
 	} {
 		if p, _, err := prepare(t, test.nodes, test.request, test.archive, nil); !errors.Is(err, test.want) || p.jobs != nil || p.Close(t.Context()) != nil {
 			t.Errorf("%v, jobs %v; want %v", err, p.jobs, test.want)
@@ -229,30 +247,30 @@ func TestPlanningNext(t *testing.T) {
 	)
 	busy, done := requested(file, Stopped, "a", "b"), requested(file, Done, "a", "b")
 	busyWithC := requested(file, Stopped, "a", "b", "c")
-	withoutC := Wish{Options: Options{Lost: []string{"c"}}}
+	withoutC := Request{Options: Options{Lost: []string{"c"}}}
 	for _, test := range []struct {
 		name      string
 		nodes     []*Remote
-		request   Wish
+		request   Request
 		want      outcome
-		question  Question
+		question  question
 		id        string // of the resumed jobs
 		err       error
 		unreached error
 	}{
 		{name: "the first recovery", nodes: twoNodes(100, 90, quorum), request: file},
-		{name: "a lost node runs", nodes: twoNodes(100, 90), request: Wish{Options: Options{Lost: []string{"b"}}}, err: ErrNodes},
+		{name: "a lost node runs", nodes: twoNodes(100, 90), request: Request{Options: Options{Lost: []string{"b"}}}, err: ErrNodes},
 		{name: "the same request", nodes: twoNodes(100, 90, busy), request: file, want: resumes, id: file.ID()},
-		{name: "another file", nodes: twoNodes(100, 90, busy), request: Wish{FileID: "ba5"}, err: ErrOther},
+		{name: "another file", nodes: twoNodes(100, 90, busy), request: Request{File: &source.Restorable{ID: "ba5"}}, err: ErrOther},
 		{name: "an archive instead", nodes: twoNodes(100, 90, busy), request: archiveOnly, err: ErrOther},
-		{name: "no backup named", nodes: twoNodes(100, 90, busy), request: newest, want: resumes, question: AskFinishOther, id: file.ID()},
+		{name: "no backup named", nodes: twoNodes(100, 90, busy), request: newest, want: resumes, question: askFinishOther, id: file.ID()},
 		{name: "giving up", nodes: twoNodes(100, 90, busy), request: undo, want: resumes, id: "undo"},
-		{name: "a node was lost meanwhile", nodes: twoNodes(100, 90, busyWithC), request: withoutC, want: resumes, question: AskLostMeanwhile, id: file.ID()},
+		{name: "a node was lost meanwhile", nodes: twoNodes(100, 90, busyWithC), request: withoutC, want: resumes, question: askLostMeanwhile, id: file.ID()},
 		{name: "a node does not answer", nodes: twoNodes(100, 90, busyWithC), request: file, want: resumes, id: file.ID(), unreached: ErrUnknown},
 		{name: "finished unseen", nodes: twoNodes(100, 90, quorum, done), request: file, want: follows},
 		{name: "finished unseen, on two of three", nodes: twoNodes(100, 90, quorum, requested(file, Done, "a", "b", "c")), request: file, want: follows, unreached: ErrUnknown},
 		{name: "finished unseen, and broken again", nodes: twoNodes(100, 90, done), request: file},
-		{name: "finished unseen, and a dry run", nodes: twoNodes(100, 90, quorum, done), request: Wish{FileID: "f00", DryRun: true}},
+		{name: "finished unseen, and a dry run", nodes: twoNodes(100, 90, quorum, done), request: Request{File: &source.Restorable{ID: "f00"}, DryRun: true}},
 		{name: "another request has finished", nodes: twoNodes(100, 90, quorum, done), request: archiveTime},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -261,7 +279,7 @@ func TestPlanningNext(t *testing.T) {
 			case !errors.Is(err, test.err) || (e == nil) != (test.want == starts):
 				t.Errorf("%+v, %v", e, err)
 			case e == nil:
-			case e.UnderWay != (test.want == resumes) || e.Question != test.question || !errors.Is(e.unreached, test.unreached):
+			case e.UnderWay != (test.want == resumes) || e.question != test.question || !errors.Is(e.unreached, test.unreached):
 				t.Errorf("%+v", e)
 			case e.UnderWay && (e.Revision != 70 || len(e.jobs) != 2 || e.jobs[0].Request != test.id || e.jobs[0].Abandon != test.request.Back):
 				t.Errorf("to revision %d, with the jobs %+v", e.Revision, e.jobs)
@@ -281,20 +299,20 @@ func TestQuestionOnNode(t *testing.T) {
 		name    string
 		journal *Journal
 		options Options
-		want    Question
+		want    question
 	}{
-		{"it only takes part", nil, Options{}, NoQuestion},
-		{"a snapshot", nil, file.Options, AskSnapshot},
-		{"its own data", nil, Options{Survivor: true}, AskOwnData},
-		{"a snapshot can still replace the plan", journal(Joined, ""), file.Options, AskSnapshot},
-		{"it resumes", journal(Stopped, ""), file.Options, NoQuestion},
-		{"it resumes with its own data", journal(Joined, ""), Options{Survivor: true}, NoQuestion},
-		{"a node was lost meanwhile", journal(Stopped, ""), Options{Lost: []string{"b"}}, AskLostMeanwhile},
-		{"a node was lost before", journal(Stopped, ""), Options{Lost: []string{"c"}}, NoQuestion},
-		{"it gives up", journal(Stopped, ""), undo.Options, NoQuestion},
-		{"undo", journal(Done, ""), undo.Options, AskUndo},
-		{"undo after giving up", journal(Returned, ""), undo.Options, NoQuestion},
-		{"undo after an undo was given up", journal(Returned, "x"), undo.Options, AskUndo},
+		{"it only takes part", nil, Options{}, noQuestion},
+		{"a snapshot", nil, file.Options, askSnapshot},
+		{"its own data", nil, Options{Survivor: true}, askOwnData},
+		{"a snapshot can still replace the plan", journal(Joined, ""), file.Options, askSnapshot},
+		{"it resumes", journal(Stopped, ""), file.Options, noQuestion},
+		{"it resumes with its own data", journal(Joined, ""), Options{Survivor: true}, noQuestion},
+		{"a node was lost meanwhile", journal(Stopped, ""), Options{Lost: []string{"b"}}, askLostMeanwhile},
+		{"a node was lost before", journal(Stopped, ""), Options{Lost: []string{"c"}}, noQuestion},
+		{"it gives up", journal(Stopped, ""), undo.Options, noQuestion},
+		{"undo", journal(Done, ""), undo.Options, askUndo},
+		{"undo after giving up", journal(Returned, ""), undo.Options, noQuestion},
+		{"undo after an undo was given up", journal(Returned, "x"), undo.Options, askUndo},
 	} {
 		if got := QuestionOnNode(test.journal, test.options); got != test.want {
 			t.Errorf("%s: question %d, want %d", test.name, got, test.want)
@@ -303,9 +321,39 @@ func TestQuestionOnNode(t *testing.T) {
 }
 
 func TestWarningsOnNode(t *testing.T) {
-	for revision, want := range map[int64][]Warning{99: {WarnBackupMembers, WarnMovedPods}, 100: {WarnMovedPods}, 101: nil} {
-		if got := WarningsOnNode(revision, &Review{Revision: 100}); !slices.Equal(got, want) {
-			t.Errorf("at revision %d: %v, want %v", revision, got, want)
+	for revision, want := range map[int64][]string{99: {warnsOfMembers, warnsOfKubelets, warnsOfPods}, 100: {warnsOfKubelets, warnsOfPods}, 101: nil} {
+		var got []string
+		noteWarnings(&got).warnOnNode(revision, &Review{Revision: 100})
+		if !slices.Equal(got, want) {
+			t.Errorf("at revision %d: %q, want %q", revision, got, want)
+		}
+	}
+}
+
+func TestQuestionsAskToSwitchOffLostNodes(t *testing.T) {
+	for q, want := range map[question]string{
+		askLostMeanwhile: "The other nodes finish",
+		askUndo:          "from before the recovery",
+		askOwnData:       "this node's etcd",
+		askSnapshot:      "when the snapshot was taken",
+	} {
+		if got := q.text([]string{"node1"}); !strings.Contains(got, want) || !strings.Contains(got, "node1 must be switched off") {
+			t.Errorf("the question is %q, want %q", got, want)
+		}
+	}
+}
+
+// Two of three members could have confirmed writes that the third lacks.
+func TestAPlanKnowsOfWritesThatNoNodeShows(t *testing.T) {
+	ofThree := func(a, b *Remote) { a.Members = []string{"a", "b", "c"} }
+	for second, want := range map[int64]bool{90: false, 0: true} {
+		p, _, err := prepare(t, twoNodes(100, second, ofThree), Request{Options: Options{Lost: []string{"c"}}}, nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.describe(newest, 120)
+		if p.Unseen != want || p.Sources[0].Revision != 120 || !strings.Contains(p.Question, "with the data of a.") {
+			t.Errorf("with revision %d on b: %+v", second, p)
 		}
 	}
 }
@@ -315,8 +363,20 @@ func TestAbandoned(t *testing.T) {
 	for undoes, want := range map[string]bool{"": true, "earlier": false} {
 		n := &Remote{}
 		n.State = State{Phase: Stopped, Plan: &Plan{ID: "this", Undoes: undoes}}
-		if e, err := NextAction([]*Remote{n}, Wish{Options: Options{Back: true}}); err != nil || e.Abandoned != want {
+		if e, err := NextAction([]*Remote{n}, Request{Options: Options{Back: true}}); err != nil || e.abandoned != want {
 			t.Errorf("a plan that undoes %q: %+v, %v", undoes, e, err)
 		}
+	}
+}
+
+// Without --yes, a person can undo the recovery before one that was given up, and must see which it is.
+func TestAnUndoAfterGivingUpNamesItsData(t *testing.T) {
+	p, warnings, err := prepare(t, twoNodes(100, 90, recovered(Returned, "")), undo, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.describe(undo, 0)
+	if !slices.Contains(warnings, warnsOfUndone) || !strings.Contains(p.Question, "before an earlier recovery") {
+		t.Errorf("it warns of %q, and asks %q", warnings, p.Question)
 	}
 }

@@ -140,8 +140,8 @@ func passed(first *time.Time) time.Duration {
 	return time.Since(*first)
 }
 
-// Run does this node's part, and returns when all nodes are done.
-func Run(ctx context.Context, o Options) error {
+// takePart does this node's part, and returns when all nodes are done.
+func takePart(ctx context.Context, o Options) error {
 	l := limitsOf(o)
 	l.patience = max(l.patience, deadline.Scale(ctx, 3*answerLimit)) // one silent node delays the news of all others
 	return runWith(ctx, o, l)

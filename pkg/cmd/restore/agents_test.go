@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
@@ -67,26 +68,27 @@ func TestStateWithoutTheAgents(t *testing.T) {
 	}
 
 	// A node compares with its data. If that is lost, the archive is asked.
-	for _, dataDir := range []string{dir, t.TempDir()} {
-		s, out, _ := clitest.NewSession(nil)
-		o := &recoverOptions{Session: s, Options: recover.Options{Node: &recover.Node{Node: nodecheck.Node{DataDir: dataDir}}}, source: restoreOptions{
-			Target: cli.NewTarget(s), now: time.Now, outDir: t.TempDir(), ArchiveFlags: cli.ArchiveFlags{Location: archive}, momentFlags: momentFlags{toRevision: then.Header.Revision},
-		}}
-		if err := o.complete(nil); err != nil {
-			t.Fatal(err)
-		}
-		if err := o.fetch(t.Context(), filepath.Join(t.TempDir(), "snapshot.db")); err != nil {
-			t.Fatal(err)
-		}
-		review, err := o.Node.Review(t.Context(), o.Snapshot)
+	s, out, _ := clitest.NewSession(nil)
+	o := &recoverOptions{Session: s, source: restoreOptions{Target: cli.NewTarget(s), now: time.Now}}
+	o.source.Location, o.source.toRevision = archive, then.Header.Revision
+	if err := o.complete(nil); err != nil {
+		t.Fatal(err)
+	}
+	request := o.request()
+	plan, err := source.PlanArchive(t.Context(), request.Source, request.Moment)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer plan.Close()
+	for dataDir, asked := range map[string]*source.Plan{dir: nil, t.TempDir(): plan} {
+		here := &recover.Node{Node: nodecheck.Node{DataDir: dataDir}}
+		review, err := here.Review(t.Context(), before)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if found := recover.CompareAgents(review.Agents); dataDir == dir && len(found) != 1 {
-			t.Errorf("the node finds %+v", found)
-		}
-		o.compareAgents(t.Context(), review, recover.Look{}, o.archive)
-		if err := o.printProof(&recover.Proof{}); err != nil || !strings.Contains(out.String(), install) {
+		out.Reset()
+		proof := new(recover.Proof).WithAgents(request.AgentGaps(t.Context(), review, recover.Look{}, asked))
+		if err := o.printProof(proof); err != nil || !strings.Contains(out.String(), install) {
 			t.Errorf("%v:\n%s", err, out)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -52,8 +51,6 @@ If the command is interrupted, run it again. kubectl etcd help recovery explains
 
 // recoverOptions are the options of "kubectl etcd recover".
 type recoverOptions struct {
-	warned []warning.Warning // about the backup
-
 	*cli.Session
 	recover.Options
 	source restoreOptions // what is restored
@@ -65,19 +62,14 @@ type recoverOptions struct {
 
 	onlyLooks bool // this is recover status
 	overrule  []string
-	overruled []nodecheck.ObstacleKind // overrule, parsed
 
 	rebuild rebuildFlags
 	ssh     cli.SSHHosts
 	image   string
 	program string
-	newest  bool               // the archive is restored only if no node has newer data
-	file    *source.Restorable // of --from-file
-	fetched *source.Restorable // of an archive, with --on-node; it is closed
-	archive *source.Plan       // with --on-node, also in a dry run; it may be closed
+	newest  bool              // the archive is restored only if no node has newer data
+	warned  []warning.Warning // so far
 	telling sync.Mutex
-	forgone int64 // the revision of a newer archive that is overruled
-	allLost bool  // no node had data to go back to
 
 	machines []distro.Machine // of the members, if Kubernetes has named them
 }
@@ -163,12 +155,11 @@ func (o *recoverOptions) run(ctx context.Context) error {
 	for _, name := range o.overrule {
 		switch kind := nodecheck.ObstacleKind(name); {
 		case slices.Contains(nodecheck.Uncertain(), kind):
-			o.overruled = append(o.overruled, kind)
+			o.Overruled = append(o.Overruled, kind)
 		case name != archiveCheck:
 			return cli.RunThis(cli.Usagef("--overrule %q is not one of %q", name, append(nodecheck.Uncertain(), archiveCheck)), rerun.Set("--overrule", rerun.Choice))
 		}
 	}
-	o.Overruled = o.overruled
 	if o.onNode && len(o.ssh) > 0 {
 		return cli.AgainWithout(cli.Usagef("--ssh and --on-node can't be combined: leave out --on-node"), "--on-node")
 	}
@@ -181,7 +172,30 @@ func (o *recoverOptions) run(ctx context.Context) error {
 	if o.onNode {
 		return o.explainByHand(o.recoverHere(ctx))
 	}
-	return o.explainByHand(o.onAllNodes(ctx, o.recoverAll))
+	return o.explainByHand(o.recoverAll(ctx))
+}
+
+// request returns what the flags ask for.
+func (o *recoverOptions) request() recover.Request {
+	return recover.Request{
+		Options: o.Options, Source: o.source.spec, Moment: o.source.moment, Agent: &source.Agent{Getenv: o.Getenv, Log: o.Log},
+		Timeline: o.source.Timeline, Revision: o.source.toRevision, Time: o.source.at,
+		IfNewer: o.newest, SkipsUnusable: slices.Contains(o.overrule, archiveCheck), DryRun: o.dryRun, Confirmed: o.yes,
+		Progress: o.report(),
+	}
+}
+
+// report returns the funcs that show what a recovery reports.
+func (o *recoverOptions) report() recover.Progress {
+	return recover.Progress{
+		Notice: o.tell, Node: o.progress(), Warn: o.warnOnce,
+		Waiting: func(text string) { o.NoticeTTY("%s", text) },
+		Found: func(archive source.Known) {
+			o.NoticeWrapped("%s, has the newest data", archive)
+			o.UseArchive(&o.source.spec, archive.Reader) // for the commands in hints
+			o.source.moment = source.Latest()
+		},
+	}
 }
 
 // ownersWay adds to an error the restore procedure of the tool that manages this
@@ -199,25 +213,16 @@ func ownersWay(err error, more ...command.Text) error {
 	return err
 }
 
-// warnOf prints what is wrong with a backup that can still be restored.
-func (o *recoverOptions) warnOf(warnings []warning.Warning) {
-	for _, w := range warnings {
-		if !w.In(o.warned) {
-			o.warned = append(o.warned, w)
-			o.Warn(w)
-		}
+// warnOnce prints a warning, unless it was printed before: a backup is checked when it is opened, and again on the node.
+func (o *recoverOptions) warnOnce(w warning.Warning) {
+	if !w.In(o.warned) {
+		o.warned = append(o.warned, w)
+		o.Warn(w)
 	}
-}
-
-func (o *recoverOptions) refuseOwner(owner *discover.Owner) error {
-	return ownersWay(recover.CheckOwner(owner, o.OverrideOwner), cli.OverrideHint)
 }
 
 // printProof shows what works after the recovery.
 func (o *recoverOptions) printProof(proof *recover.Proof) error {
-	if o.source.gaps != nil { // the plan may have known more, from the archive
-		proof.Agents = o.source.gaps
-	}
 	err := o.Print(render.Object{Kind: "RecoveryProof", Name: "main", Value: proof}, func(s *render.Screen) {
 		viewRecovered(s, proof)
 		viewGone(s, proof.Gone, o.KubeFlags())
@@ -237,30 +242,6 @@ type recoverOutcome struct {
 // printOutcome gives a program what people have read in the notices.
 func (o *recoverOptions) printOutcome(outcome string) error {
 	return o.Print(render.Object{Kind: "RecoveryOutcome", Name: "main", Value: recoverOutcome{outcome}}, func(*render.Screen) {})
-}
-
-// questionText returns the text that the user must confirm.
-func (o *recoverOptions) questionText(question recover.Question) string {
-	switch question {
-	case recover.AskFinishOther:
-		return "Finish the recovery that is under way? It stops Kubernetes, and replaces its data."
-	case recover.AskLostMeanwhile:
-		return o.withLost("The other nodes finish the recovery that is under way if they can, or else go back to the old data.")
-	case recover.AskUndo:
-		return o.withLost("Kubernetes stops, and starts again with the data from before the recovery. Everything written since then is lost.")
-	case recover.AskOwnData:
-		return o.withLost("Kubernetes stops, and starts again with what this node's etcd has stored. Writes that only other members have are lost.")
-	case recover.AskSnapshot:
-		return o.withLost("Kubernetes stops, and starts again as it was when the snapshot was taken. Everything written since then is lost.")
-	}
-	return ""
-}
-
-func (o *recoverOptions) withLost(text string) string {
-	if len(o.Lost) > 0 {
-		text += " The nodes of " + strings.Join(o.Lost, ", ") + " must be switched off, and stay so."
-	}
-	return text + " Continue?"
 }
 
 const recoverUndoLong = `Puts back the data from before a recovery, or ends one that is under way. Kubernetes stops meanwhile, and

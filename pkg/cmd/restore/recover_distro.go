@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,9 +16,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 // admit refuses a cluster that Kubernetes shows to be out of a recovery's reach. Otherwise it leaves in Pods the nodes to
@@ -27,7 +23,7 @@ import (
 func (o *recoverOptions) admit(c *discover.Cluster) error {
 	system := collect.SystemOf(*c)
 	if !system.Known() {
-		return o.refuseOwner(&c.Owner)
+		return ownersWay(recover.CheckOwner(&c.Owner, o.OverrideOwner), cli.OverrideHint)
 	}
 	o.machines = collect.Machines(*c, system, etcd.Overview{})
 	outside := slices.ContainsFunc(c.Pods, func(member discover.Pod) bool { return member.Node == "" })
@@ -93,16 +89,7 @@ func (o *recoverOptions) backupArgs() []string {
 }
 
 // notForKubeadm replaces a rebuild's complaint about its node files, if the backup is from a distribution that has none.
-func (o *recoverOptions) notForKubeadm(ctx context.Context, complaint error) error {
-	var system distro.System
-	if o.archive != nil {
-		system = rebuild.SystemOf(ctx, o.archive, o.source.spec.Scratch)
-	} else if file, err := o.snapshotFile(ctx); err == nil {
-		if reader, size, done, err := file.Reader(); err == nil {
-			defer done()
-			system = restore.RosterOriginOf(ctx, reader, size).System
-		}
-	}
+func (o *recoverOptions) notForKubeadm(system distro.System, complaint error) error {
 	if !system.Known() {
 		return complaint
 	}
@@ -111,12 +98,4 @@ func (o *recoverOptions) notForKubeadm(ctx context.Context, complaint error) err
 		from = "an external etcd"
 	}
 	return o.explainByHand(&node.ByHandError{System: system, Err: fmt.Errorf("%w: this backup is from %s, and a rebuild makes only a node of kubeadm with its own etcd", recover.ErrRefused, from)})
-}
-
-// snapshotFile returns the snapshot that is open already, or else the user's file if that is plain.
-func (o *recoverOptions) snapshotFile(ctx context.Context) (*snapshot.File, error) {
-	if o.file != nil {
-		return o.file.File, nil
-	}
-	return snapshot.Open(ctx, o.source.fromFile)
 }

@@ -17,11 +17,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain/replace"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
-	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 var bySSH = command.Textf("if Kubernetes is down, name the control plane nodes: %s", rerun.Set("--ssh", rerun.Login))
@@ -36,14 +34,14 @@ func newRecoverServeCommand(s *cli.Session) *cobra.Command {
 				return replace.Serve(c.Context(), request, o.In, o.Out, recover.IsUnderWay)
 			}
 			if args[0] == rebuild.Argument {
-				if err := rebuild.Serve(c.Context(), o.In, o.Out, o.prove); err != nil {
+				if err := rebuild.Serve(c.Context(), o.In, o.Out, o.worker().Prove); err != nil {
 					return errors.New(err.Error()) // the caller adds the hints
 				}
 				return nil
 			}
-			err := recover.ServeCaller(c.Context(), args[0], o.In, o.Out, o.work)
+			err := recover.ServeCaller(c.Context(), args[0], o.In, o.Out, o.worker().Work)
 			absent, _ := errors.AsType[*discover.NotFoundError](err)
-			if refuses(err) || absent != nil && absent.Restore == "" { // the caller adds the hints, with its own command line
+			if recover.Refuses(err) || absent != nil && absent.Restore == "" { // the caller adds the hints, with its own command line
 				return errors.New(err.Error())
 			}
 			return ownersWay(err)
@@ -51,56 +49,44 @@ func newRecoverServeCommand(s *cli.Session) *cobra.Command {
 	}
 }
 
-// refuses reports whether a node has answered, but can't take part.
-func refuses(err error) bool {
-	return errors.Is(err, recover.ErrRefused) || errors.Is(err, nodecheck.ErrUnsupported) || errors.As(err, new(*node.ByHandError))
-}
-
-// onAllNodes reaches the control plane nodes by SSH or through pods, and calls do with those that answer.
-func (o *recoverOptions) onAllNodes(ctx context.Context, do func(context.Context, []*recover.Remote) error) (err error) {
-	if o.source.fromFile != "" { // before anything is started
-		if o.file, err = source.ForNode(ctx, o.source.spec, o.source.moment); err != nil {
-			return err
-		}
-		defer o.file.Close() //nolint:errcheck // only read
-		o.warnOf(o.file.File.Warnings)
-		if o.file.File.Contents.Partial {
-			return recover.ErrPartial
-		}
-	}
+// onAllNodes reaches the control plane nodes by SSH or through pods, and calls do with those that answer. file is the
+// snapshot to restore, or nil.
+func (o *recoverOptions) onAllNodes(ctx context.Context, file *source.Restorable, do func([]*recover.Remote) error) (err error) {
 	shells := &cli.PodShells{Session: o.Session, Image: o.image}
 	defer shells.Close(ctx)
-	var program *node.Binary
-	found, err := o.targets(ctx, shells, func(pods []discover.Pod) (err error) {
-		program, err = o.Builds().Load(ctx, o.NodeProgram(o.program), pods)
+	access := recover.Access{
+		Lost: o.Lost, OnlyLooks: o.onlyLooks, Notice: o.tell,
+		TargetsOf: func(members []recover.ListedMember) []node.Target {
+			return o.ssh.Targets(o.Session, withMembers(nil, members))
+		},
+	}
+	access.Targets, err = o.targets(ctx, shells, file, func(pods []discover.Pod) (err error) {
+		access.Program, err = o.Builds().Load(ctx, o.NodeProgram(o.program), pods)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	nodes, failed := recover.OpenNodesWith(ctx, found, program, o.tell)
-	if more := o.moreTargets(found, nodes); len(more) > 0 {
-		found = append(found, more...)
-		nodes, failed = recover.OpenNodesWith(ctx, found, program, o.tell)
+	nodes, err := recover.Reach(ctx, access)
+	if err != nil {
+		return o.explainUnreached(err, access.Targets)
 	}
-	switch err := errors.Join(failed...); {
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case errors.Is(err, recover.ErrProgram), (refuses(err) || node.CannotRun(err)) && (len(nodes) == 0 || !o.onlyLooks && recover.UnderWay(nodes) == nil):
+	return do(nodes)
+}
+
+// explainUnreached adds the next steps to an error of [recover.Reach].
+func (o *recoverOptions) explainUnreached(err error, tried []node.Target) error {
+	unreached, ok := errors.AsType[*recover.UnreachedError](err)
+	switch {
+	case !ok:
 		return err
-	case len(nodes) == 0 && errors.As(err, new(*discover.NotFoundError)):
+	case unreached.None && errors.As(err, new(*discover.NotFoundError)):
 		return o.explainBare(errors.New(err.Error()))
-	case len(nodes) == 0 && len(o.ssh) > 0,
-		errors.As(err, new(*node.SudoError)) && len(o.Lost) == 0 && !o.onlyLooks && recover.UnderWay(nodes) == nil: // that node is not lost
-		return cli.LoginHint(err, found[0])
-	case len(nodes) == 0:
-		return cli.WithHints(errors.Join(errors.New("no control plane node can be reached through a pod"), err), bySSH,
-			command.Textf("or choose another image that has nsenter: %s", rerun.Set("--helper-image", rerun.Image)))
+	case !unreached.None || len(o.ssh) > 0:
+		return cli.LoginHint(unreached.Err, tried[0])
 	}
-	for _, err := range failed {
-		o.tell(warning.AdvisoryLine("%s", err))
-	}
-	return do(ctx, nodes)
+	return cli.WithHints(errors.Join(errors.New("no control plane node can be reached through a pod"), unreached.Err), bySSH,
+		command.Textf("or choose another image that has nsenter: %s", rerun.Set("--helper-image", rerun.Image)))
 }
 
 // explainBare adds the next steps to the error of machines that answer, but run no etcd.
@@ -114,14 +100,6 @@ func (o *recoverOptions) explainBare(err error) error {
 		rebuild = rebuild.Set("--ssh", rerun.Login)
 	}
 	return cli.WithHints(err, command.Textf("if all control plane machines are gone or were reset, rebuild on one: %s", rebuild), command.Textf("otherwise, %s", others))
-}
-
-// moreTargets returns the hosts that {node} stands for according to the nodes, and that were not tried. A backup may be
-// older than a member, or lack its name.
-func (o *recoverOptions) moreTargets(tried []node.Target, nodes []*recover.Remote) []node.Target {
-	return slices.DeleteFunc(o.ssh.Targets(o.Session, withMembers(nil, recover.UnreachedNodes(nodes))), func(t node.Target) bool {
-		return slices.ContainsFunc(tried, func(before node.Target) bool { return before.Name == t.Name })
-	})
 }
 
 // withMembers adds a pod for each member with a name that has none.
@@ -173,7 +151,7 @@ func (o *recoverOptions) findMain(ctx context.Context) (*connect.Kubernetes, dis
 
 // targets returns the hosts of --ssh, or else pods. The names for {node} come from Kubernetes, or else from the snapshot
 // file. It calls load with the pods that are known, before it asks anything.
-func (o *recoverOptions) targets(ctx context.Context, shells *cli.PodShells, load func([]discover.Pod) error) ([]node.Target, error) {
+func (o *recoverOptions) targets(ctx context.Context, shells *cli.PodShells, file *source.Restorable, load func([]discover.Pod) error) ([]node.Target, error) {
 	if len(o.ssh) > 0 && !strings.Contains(strings.Join(o.ssh, ","), "{node}") {
 		return o.ssh.Targets(o.Session, nil), load(nil)
 	}
@@ -190,8 +168,8 @@ func (o *recoverOptions) targets(ctx context.Context, shells *cli.PodShells, loa
 		}
 		return shells.Ask(ctx, k, main, o.yes, bySSH)
 	}
-	if o.file != nil { // an API server on an empty etcd doesn't know all the nodes
-		if all := recover.MembersOf(ctx, o.file.File); len(main.Pods) < len(all) {
+	if file != nil { // an API server on an empty etcd doesn't know all the nodes
+		if all := recover.MembersOf(ctx, file.File); len(main.Pods) < len(all) {
 			main.Pods = withMembers(main.Pods, all)
 		}
 	}

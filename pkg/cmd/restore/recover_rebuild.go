@@ -16,11 +16,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 // rebuildFlags are the flags of "kubectl etcd recover --rebuild".
@@ -65,42 +64,43 @@ func (o *recoverOptions) completeRebuild() error {
 // runRebuild is recover --rebuild. It uses no kubeconfig: that cluster is gone, and another one must not be asked.
 func (o *recoverOptions) runRebuild(ctx context.Context) error {
 	if !o.source.spec.NamesArchive() && o.source.spec.NamesBackup() && o.rebuild.files == "" {
-		return o.notForKubeadm(ctx, cli.Usagef("this backup has only etcd's data, and --rebuild also needs an old node's keys and manifests").Hint(
-			"pass a tar file of its /etc/kubernetes: %s", rerun.Set("--node-files", rerun.File)))
+		return o.missingFiles(ctx)
 	}
 	given, err := o.givenFiles()
 	if err != nil {
 		return err
 	}
-	switch spec := o.source.spec; {
-	case spec.NamesDataDir(): // saved from an old machine; complete has required --on-node
-		if o.file, err = source.Snapshot(ctx, spec, o.source.moment, restore.WorkDir(node.Home)); err == nil {
-			o.file.ID = absolute(spec.DataDir + spec.Path) // one of them is empty
+	hasFile := o.source.fromFile != "" || o.source.spec.NamesDataDir() // for that, complete has required --on-node
+	if !hasFile {
+		if err := missingArchive(o.FindArchiveByKey(ctx, &o.source.spec)); err != nil {
+			return err
 		}
-	case o.source.fromFile != "":
-		o.file, err = source.ForNode(ctx, spec, o.source.moment)
-	default:
-		err = missingArchive(o.FindArchiveByKey(ctx, &o.source.spec))
 	}
-	if err != nil {
-		return err
+	request := rebuild.Request{
+		Request: o.request(), Files: given, Name: o.rebuild.name, Address: o.rebuild.address, Socket: o.rebuild.socket, Now: o.source.now,
 	}
-	if o.file != nil {
-		defer o.file.Close() //nolint:errcheck // only read
-		o.warnOf(o.file.File.Warnings)
+	if hasFile {
+		if err := request.OpenFile(ctx); err != nil {
+			return err
+		}
+		defer request.File.Close() //nolint:errcheck // only read
 	}
 	machine, err := o.openMachine(ctx)
 	if err != nil {
 		return err
 	}
-	request := rebuild.Request{
-		Options: o.Options, Backup: strings.TrimSpace(o.request().ID() + " " + o.source.spec.Archive.Name),
-		Name: o.rebuild.name, Address: o.rebuild.address, Socket: o.rebuild.socket,
+	return o.explainRebuild(o.rebuildMachine(ctx, machine, request))
+}
+
+// missingFiles returns the usage error for a snapshot without --node-files.
+func (o *recoverOptions) missingFiles(ctx context.Context) error {
+	complaint := cli.Usagef("this backup has only etcd's data, and --rebuild also needs an old node's keys and manifests").Hint(
+		"pass a tar file of its /etc/kubernetes: %s", rerun.Set("--node-files", rerun.File))
+	file, err := snapshot.Open(ctx, o.source.fromFile)
+	if err != nil { // only a plain file is looked into
+		return complaint
 	}
-	if machine.Stage != rebuild.Bare {
-		return o.explainRebuild(o.resumeRebuild(ctx, machine, request))
-	}
-	return o.explainRebuild(o.startRebuild(ctx, machine, request, given))
+	return o.notForKubeadm(rebuild.SystemOf(ctx, file), complaint)
 }
 
 // givenFiles returns the files of --node-files, or nil.
@@ -144,77 +144,41 @@ func (o *recoverOptions) openMachine(ctx context.Context) (*rebuild.Machine, err
 	return machine, err
 }
 
-func (o *recoverOptions) startRebuild(ctx context.Context, machine *rebuild.Machine, request rebuild.Request, given []rebuild.Candidate) (err error) {
-	if err := o.source.moment.CheckClock(machine.Ahead()); err != nil {
-		return err
-	}
-	o.Noticef("reading the backup, to find the node files that fit it")
-	var backup *rebuild.Backup
-	if o.file != nil {
-		backup, err = rebuild.ReadFile(ctx, o.file, given, o.source.now())
-	} else if o.archive, err = source.PlanArchive(ctx, o.source.spec, o.source.moment); err == nil {
-		defer o.archive.Close() //nolint:errcheck // only read
-		request.Highest = o.archive.Highest
-		backup, err = rebuild.ReadArchive(ctx, o.archive, o.source.spec.Scratch, given, o.source.now())
-	}
-	if errors.As(err, new(*rebuild.Rejection)) {
-		return o.notForKubeadm(ctx, err)
+// rebuildMachine shows the plan, asks, runs it, and shows what remains to do.
+func (o *recoverOptions) rebuildMachine(ctx context.Context, machine *rebuild.Machine, request rebuild.Request) error {
+	plan, err := rebuild.PlanMachine(ctx, machine, request)
+	if rejection, ok := errors.AsType[*rebuild.Rejection](err); ok {
+		return o.notForKubeadm(rejection.System, err)
 	}
 	if err != nil {
 		return err
 	}
-	plan, err := rebuild.NewPlan(machine.Survey, backup, request)
-	if err != nil {
-		return err
-	}
-	o.Noticef("checking the machine, and that no old node answers")
-	if err := machine.Check(ctx, plan, request); err != nil {
-		return err
-	}
-	o.warnOfMovedPods(&recover.Review{EncryptedPods: plan.EncryptedPods()})
-	if err := o.printRebuildPlan(ctx, plan); err != nil || o.dryRun {
-		return err
-	}
-	question := fmt.Sprintf("%s becomes the control plane, and all changes after the backup are lost. The old control plane must never start again. Continue?", plan.Node)
-	if err := o.Agreed(ctx, question, o.yes); err != nil {
-		return err
-	}
-	proof, err := machine.Start(ctx, plan, request, func(ctx context.Context, to *recover.Remote) (*recover.Review, error) {
-		review, err := o.send(ctx, to, o.archive)
-		if err == nil {
-			o.compareAgents(ctx, review, to.Look, o.archive)
+	defer plan.Close()
+	switch plan.Stage {
+	case rebuild.Bare:
+		if err := o.printRebuildPlan(ctx, plan); err != nil || o.dryRun {
+			return err
 		}
-		return review, err
-	})
-	if err != nil {
-		return err
-	}
-	return o.concludeRebuild(ctx, machine, proof)
-}
-
-// resumeRebuild goes on with the machine's own rebuild. The backup isn't read: its moment may mean another state by now.
-func (o *recoverOptions) resumeRebuild(ctx context.Context, machine *rebuild.Machine, request rebuild.Request) error {
-	earlier := machine.Earlier
-	switch same := earlier.Continues(request); {
-	case !same && machine.Stage == rebuild.UnderWay:
-		return cli.WithHints(fmt.Errorf("%w: another rebuild of %s is under way, to revision %d", recover.ErrRefused, earlier.Node, earlier.Revision),
-			command.Textf("to go on with that one: %s", o.sameMachine()), command.Textf("to give it up: %s", o.sameMachine("undo")))
-	case !same:
-		return cli.WithHints(fmt.Errorf("%w: %s is already a control plane, which another command has rebuilt from revision %d", recover.ErrRefused, earlier.Node, earlier.Revision),
-			command.Textf("to restore this backup there: %s", withoutRebuild), command.Textf("to start again with a bare machine, run there first: kubeadm reset"))
-	case machine.Stage == rebuild.UnderWay:
-		o.Noticef("the rebuild of %s from revision %d is under way", earlier.Node, earlier.Revision)
+	case rebuild.UnderWay:
+		o.Noticef("the rebuild of %s from revision %d is under way", plan.Plan.Node, plan.Plan.Revision)
 	default:
-		o.Noticef("%s was already rebuilt from revision %d, so no backup is restored; checking the result", earlier.Node, earlier.Revision)
+		o.Noticef("%s was already rebuilt from revision %d, so no backup is restored; checking the result", plan.Plan.Node, plan.Plan.Revision)
 	}
 	if o.dryRun {
-		return o.Print(render.Object{Kind: "RebuildPlan", Name: earlier.Node, Value: earlier}, cli.NothingChanged)
+		return o.Print(render.Object{Kind: "RebuildPlan", Name: plan.Plan.Node, Value: plan.Plan}, cli.NothingChanged)
 	}
-	proof, err := machine.Resume(ctx, request)
+	if err := o.agreeTo(ctx, plan.Question); err != nil {
+		return err
+	}
+	result, err := plan.Run(ctx)
 	if err != nil {
 		return err
 	}
-	return o.concludeRebuild(ctx, machine, proof)
+	err = o.Print(render.Object{Kind: "Rebuild", Name: result.Node, Value: result}, func(s *render.Screen) { viewRebuilt(s, result, o.KubeFlags()) })
+	if err == nil && len(result.Proof.Problems) > 0 {
+		err = cli.ExitWith(cli.ExitFindings)
+	}
+	return err
 }
 
 var withoutRebuild = rerun.Without("--rebuild", "--node-files", "--node-name", "--node-address", "--cri-socket", "--yes")
@@ -227,31 +191,24 @@ func (o *recoverOptions) sameMachine(args ...string) command.Command {
 	return o.sameWay(args...)
 }
 
-func (o *recoverOptions) concludeRebuild(ctx context.Context, machine *rebuild.Machine, proof *recover.Proof) error {
-	result, err := machine.Conclude(ctx, proof)
-	if err != nil {
-		return cli.WithHint(err, "to see the result, run this again: %s", cli.SameAgain)
-	}
-	if o.source.gaps != nil { // the archive may have known more
-		result.Proof.Agents = o.source.gaps
-	}
-	err = o.Print(render.Object{Kind: "Rebuild", Name: result.Node, Value: result}, func(s *render.Screen) { viewRebuilt(s, result, o.KubeFlags()) })
-	if err == nil && len(result.Proof.Problems) > 0 {
-		err = cli.ExitWith(cli.ExitFindings)
-	}
-	return err
-}
-
 // explainRebuild adds the next steps to an error.
 func (o *recoverOptions) explainRebuild(err error) error {
 	var (
+		other      *rebuild.OtherError
 		refusal    *rebuild.Refusal
 		rejection  *rebuild.Rejection
 		unfinished *rebuild.UnfinishedError
 		again      = command.Textf("then run this again: %s", cli.SameAgain)
 	)
 	switch {
+	case errors.As(err, new(*rebuild.ResultError)):
+		return cli.WithHint(err, "to see the result, run this again: %s", cli.SameAgain)
 	case errors.Is(err, context.Canceled):
+	case errors.As(err, &other) && other.UnderWay:
+		return cli.WithHints(err, command.Textf("to go on with that one: %s", o.sameMachine()), command.Textf("to give it up: %s", o.sameMachine("undo")))
+	case other != nil:
+		return cli.WithHints(err, command.Textf("to restore this backup there: %s", withoutRebuild),
+			command.Textf("to start again with a bare machine, run there first: kubeadm reset"))
 	case errors.As(err, &refusal) && refusal.Choose != 0:
 		return cli.WithHint(err, "choose one: %s", map[rebuild.Choice]rerun.Line{
 			rebuild.ChooseName:    rerun.Set("--node-name", rerun.NodeName),

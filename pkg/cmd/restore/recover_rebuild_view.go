@@ -17,24 +17,25 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
-func (o *recoverOptions) printRebuildPlan(ctx context.Context, plan *rebuild.Plan) error {
+func (o *recoverOptions) printRebuildPlan(ctx context.Context, whole *rebuild.MachinePlan) error {
+	plan, archive := whole.Plan, whole.Archive
 	if o.dryRun && o.Format.Structured() {
 		return o.Format.Print(o.Out, render.Object{Kind: "RebuildPlan", Name: plan.Node, Value: plan})
 	}
 	s := o.PlanScreen()
 	viewRebuildPlan(s, plan, func() {
-		if o.archive == nil {
+		if archive == nil {
 			cli.ViewFact(s, "backup", "%s, revision %d", o.source.fromFile+o.source.fromDataDir, plan.Revision)
 			cli.ViewFact(s, "undone", "all later changes")
 			return
 		}
-		viewMoment(s, o.archive, o.source.now())
-		if o.archive.Revision == o.archive.Newest {
+		viewMoment(s, archive, o.source.now())
+		if archive.Revision == archive.Newest {
 			cli.ViewFact(s, "undone", "only the changes that had not reached the archive")
 			return
 		}
-		loss, _ := o.archive.Loss(ctx) // damage after the restore point does not prevent the restore, and the view says "unknown"
-		o.source.viewUndone(s, o.archive, loss)
+		loss, _ := archive.Loss(ctx) // damage after the restore point does not prevent the restore, and the view says "unknown"
+		viewUndone(s, archive, loss, 0)
 	})
 	if o.dryRun {
 		cli.NothingChanged(s)

@@ -2,7 +2,6 @@ package restore
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // newRecoverStatusCommand builds the command that shows a node's journal.
@@ -28,7 +26,7 @@ func newRecoverStatusCommand(s *cli.Session) *cobra.Command {
 			"  # As root, on a control plane node\n  kubectl etcd recover status --on-node",
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !o.onNode {
-				return o.explainByHand(o.onAllNodes(c.Context(), o.statusAll))
+				return o.explainByHand(o.onAllNodes(c.Context(), nil, o.statusAll))
 			}
 			return o.status()
 		},
@@ -58,29 +56,15 @@ func (o *recoverOptions) status() error {
 	})
 }
 
-func (o *recoverOptions) statusAll(_ context.Context, nodes []*recover.Remote) error {
+func (o *recoverOptions) statusAll(nodes []*recover.Remote) error {
 	if !o.Format.Structured() { // the nodes in the result have their obstacles
-		defer o.warnOfObstacles(nodes)
+		defer o.report().WarnOfObstacles(nodes)
 	}
-	return o.Print(render.Object{Kind: "RecoveryNodes", Name: "main", Value: recoverPlan{Nodes: nodes}}, func(s *render.Screen) {
+	return o.Print(render.Object{Kind: "RecoveryNodes", Name: "main", Value: recover.ClusterPlan{Nodes: nodes}}, func(s *render.Screen) {
 		viewNodes(s, nodes)
 		if busy := recover.UnderWay(nodes); busy != nil {
 			s.Line()
 			s.Line(render.Cell{Text: command.Textf("a recovery to revision %d is under way; follow it: %s", busy.State.Plan.Revision, o.sameWay()).String()})
 		}
 	})
-}
-
-// warnOfObstacles names what would make any recovery fail. That may also be why etcd doesn't work.
-func (o *recoverOptions) warnOfObstacles(nodes []*recover.Remote) {
-	var all nodecheck.ObstacleError
-	for _, n := range nodes {
-		all.Obstacles = append(all.Obstacles, n.Obstacles...)
-	}
-	for _, problem := range all.Problems() {
-		o.Warn(warning.Advisory("%s", problem))
-	}
-	for _, fix := range all.Fixes() {
-		o.Noticef("hint: %s", fix)
-	}
 }

@@ -1,60 +1,18 @@
 package restore
 
 import (
-	"errors"
-	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
-
-// Whatever is restored becomes a snapshot file on the node first.
-func TestRecoverFetches(t *testing.T) {
-	t.Parallel()
-	c, reach := clitest.StartEtcds(t, etcdtest.Options{})
-	client, dir := c.Open(0).Raw(), t.TempDir()
-	etcdtest.Put(t, client, "/registry/configmaps/default/a", "{}")
-	then, err := client.Get(t.Context(), "x")
-	if err != nil {
-		t.Fatal(err)
-	}
-	etcdtest.Put(t, client, "/registry/configmaps/default/b", "{}")
-	file, archive := filepath.Join(dir, "whole.db"), filepath.Join(dir, "archive")
-	for _, line := range []string{"backup -f " + file, "backup --no-encryption --archive-name c --archive " + archive} {
-		if code, out, errOut := upkeep(t.Context(), line, reach); code != cli.ExitOK {
-			t.Fatalf("%s: %s%s", line, out, errOut)
-		}
-	}
-	for _, test := range []struct {
-		source restoreOptions
-		want   int64
-	}{
-		{restoreOptions{fromFile: file, momentFlags: momentFlags{toRevision: then.Header.Revision}}, then.Header.Revision},
-		{restoreOptions{ArchiveFlags: cli.ArchiveFlags{Location: archive}, momentFlags: momentFlags{latest: true}}, then.Header.Revision + 1},
-	} {
-		s, _, errOut := clitest.NewSession(nil)
-		o := &recoverOptions{Session: s, source: test.source, Options: recover.Options{Node: &recover.Node{Node: nodecheck.Node{DataDir: dir}}}}
-		o.source.Target, o.source.now, o.source.outDir = cli.NewTarget(s), time.Now, filepath.Join(dir, "restored")
-		path := filepath.Join(t.TempDir(), "recover", "snapshot.db")
-		if err := errors.Join(o.complete(nil), o.fetch(t.Context(), path)); err != nil {
-			t.Fatalf("%v\n%s", err, errOut)
-		}
-		if got, err := snapshot.Open(t.Context(), path); err != nil || got.Contents.Revision != test.want || o.Snapshot != path {
-			t.Errorf("%+v, %v, want revision %d", got, err, test.want)
-		}
-	}
-}
 
 // An etcd that another tool manages is left to it, and that tool's procedure is named.
 func TestOwnersWay(t *testing.T) {
@@ -139,7 +97,7 @@ func TestRecoverPlanViews(t *testing.T) {
 			{Look: recover.Look{Node: recover.Node{Node: nodecheck.Node{Member: "node0", Host: "10.0.0.1"}}, Damage: "no such file"}},
 		})
 		s.Line()
-		viewSources(s, []recoverSource{{"the data of node1", 5200, false}, {"snapshot.db", 4800, true}})
+		viewSources(s, []recover.Candidate{{Name: "the data of node1", Revision: 5200}, {Name: "snapshot.db", Revision: 4800, Chosen: true}})
 		typed := command.Flags{Typed: command.Line{Command: []string{"recover"}, Arguments: []string{"snapshot.db"}}}
 		viewReview(s, &recover.Review{Foreign: true, Deleting: []string{"namespace/shop"}, Before: 4790}, typed)
 	}))

@@ -11,18 +11,13 @@ import (
 
 // TestUndoAfterGivingUp: --yes must not undo an earlier recovery, which may be months old.
 func TestUndoAfterGivingUp(t *testing.T) {
-	s, out, errOut := clitest.NewSession(nil)
+	s, _, _ := clitest.NewSession(nil)
 	node := &recover.Remote{}
 	node.Old, node.State = 100, recover.State{Phase: recover.Returned, Plan: &recover.Plan{}}
 	o := &recoverOptions{Session: s, Options: recover.Options{Back: true}, yes: true}
-	_, stderr := clitest.RunError(t.Context(), o.recoverAll(t.Context(), []*recover.Remote{node}), "--yes")
+	_, stderr := clitest.RunError(t.Context(), o.recoverNodes(t.Context(), []*recover.Remote{node}, o.request()), "--yes")
 	if !strings.Contains(stderr, "already undone") || !strings.Contains(stderr, "confirm that at a terminal") {
 		t.Errorf("with --yes: %s", stderr)
-	}
-	o.yes, o.dryRun = false, true
-	err := o.recoverAll(t.Context(), []*recover.Remote{node})
-	if said := out.String() + errOut.String(); err != nil || !strings.Contains(said, "answer no") || !strings.Contains(said, "an earlier recovery") {
-		t.Errorf("without: %v, %s", err, said)
 	}
 }
 
@@ -30,11 +25,11 @@ func TestUndoAfterGivingUp(t *testing.T) {
 func TestNoProof(t *testing.T) {
 	s, _, _ := clitest.NewSession(nil)
 	o := &recoverOptions{Session: s}
-	if code, _ := clitest.RunError(t.Context(), o.finish(nil, nil)); code != cli.ExitFindings {
+	if code, _ := clitest.RunError(t.Context(), o.finish(recover.Result{}, nil)); code != cli.ExitFindings {
 		t.Errorf("exit code %d", code)
 	}
 	o.Back = true
-	if code, _ := clitest.RunError(t.Context(), o.finish(nil, nil)); code != cli.ExitFindings {
+	if code, _ := clitest.RunError(t.Context(), o.finish(recover.Result{}, nil)); code != cli.ExitFindings {
 		t.Errorf("exit code %d of an undo", code)
 	}
 }

@@ -55,15 +55,8 @@ func viewNodes(s *render.Screen, nodes []*recover.Remote) {
 	}
 }
 
-// recoverSource is something that a control plane can start from.
-type recoverSource struct {
-	Name     string `json:"name"`
-	Revision int64  `json:"revision"`
-	Chosen   bool   `json:"chosen,omitempty"`
-}
-
 // viewSources compares the sources by what they lose. The newest is the first.
-func viewSources(s *render.Screen, sources []recoverSource) {
+func viewSources(s *render.Screen, sources []recover.Candidate) {
 	table := render.Table{Columns: []render.Column{{Title: "SOURCE", Min: 20}, {Title: "REVISION", Right: true}, {Title: "LOSES"}, {Title: "PLAN"}}}
 	for _, source := range sources {
 		loses, plan := "nothing known", render.Cell{Text: "-"}
@@ -81,11 +74,11 @@ func viewSources(s *render.Screen, sources []recoverSource) {
 	s.Table(table)
 }
 
-// viewMembers shows the members of the new cluster, and where a source disagrees. lists are those of all sources.
-func viewMembers(s *render.Screen, names []string, leftOut []recover.OtherMember, lists []recover.MemberList) {
-	slices.Sort(names)
+// viewMembers shows the members of the new cluster, and where a source disagrees.
+func viewMembers(s *render.Screen, names, backup []string, leftOut []recover.OtherMember) {
+	names = slices.Sorted(slices.Values(names))
 	cli.ViewFact(s, "members", "%s", strings.Join(names, ", "))
-	if backup := recover.MemberLabels(recover.ListedByBackup, lists); len(backup) > 0 && !slices.Equal(backup, names) {
+	if len(backup) > 0 && !slices.Equal(backup, names) {
 		cli.ViewFact(s, "", "the backup has other members: %s", strings.Join(backup, ", "))
 	}
 	sources := map[recover.ListSource]string{
@@ -124,19 +117,6 @@ func viewSize(s *render.Screen, size int64, quota restore.Quota) {
 	cli.ViewFact(s, "size", "about %s", quota.Describe(size))
 	if quota.From != "" && quota.Tight(size) {
 		cli.ViewWarning(s, warning.Advisory("etcd will soon be full; raise --quota-backend-bytes to %d", restore.QuotaNeeded(size)))
-	}
-}
-
-// viewUnseen warns if the members whose data can't be read were a majority, which could confirm writes by itself.
-func viewUnseen(s *render.Screen, nodes []*recover.Remote) {
-	all, read := nodes[0].Members, 0
-	for _, n := range nodes {
-		if n.HasData() {
-			read++
-		}
-	}
-	if len(all)-read > len(all)/2 {
-		warnOfUnseen(s)
 	}
 }
 

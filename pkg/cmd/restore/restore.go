@@ -75,8 +75,6 @@ Free pages, history that can't be read afterwards, and the old cluster's alarms 
 
 // restoreOptions are the options of "kubectl etcd restore".
 type restoreOptions struct {
-	reached int64 // the newest revision on the nodes of a recovery; 0 if it is not known
-
 	cli.Target
 	cli.ArchiveFlags
 	momentFlags
@@ -258,14 +256,18 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 			"give --bump-revision %d, the same for all members", safeBump(o.now()))
 	}
 	space := checkRoom(plan, cmp.Or(found.quota, quotaOf(plan.Members, stored)))
-	o.compareAgents(ctx, from, found)
+	if o.live {
+		o.gaps = recover.GapsTo(ctx, from, found.agents)
+	} else {
+		o.gaps = recover.GapsToArchive(ctx, from, o.spec, func(text string) { o.NoticeTTY("%s", text) })
+	}
 	name := cmp.Or(from.Label, plan.Snapshot.Path)
 	sum, err := o.shownSHA256(ctx, from)
 	if err != nil {
 		return err
 	}
 	if o.dryRun && from.Plan != nil {
-		return o.printArchivePlan(from, func(s *render.Screen) { viewTargets(s, plan, space, o.gaps, o.KubeFlags()) })
+		return o.printArchivePlan(from, 0, func(s *render.Screen) { viewTargets(s, plan, space, o.gaps, o.KubeFlags()) })
 	}
 	if o.dryRun {
 		plan.Snapshot.Path, plan.Snapshot.SHA256 = name, sum

@@ -89,10 +89,10 @@ func viewLoss(s *render.Screen, l *restore.LossReport, moment, newest segment.Re
 	viewLostResources(s, l)
 }
 
-// viewUndone is viewLoss for an archive that may end before the nodes' data does.
-func (o *restoreOptions) viewUndone(s *render.Screen, p *source.Plan, l *restore.LossReport) {
+// viewUndone is viewLoss for an archive that may end before the nodes' data does. reached is the revision of that data, or 0.
+func viewUndone(s *render.Screen, p *source.Plan, l *restore.LossReport, reached int64) {
 	if len(p.Later) == 0 {
-		viewLoss(s, l, p.Revision, max(p.Newest, segment.Revision(o.reached)))
+		viewLoss(s, l, p.Revision, max(p.Newest, segment.Revision(reached)))
 		return
 	}
 	label, also := "undone", ""

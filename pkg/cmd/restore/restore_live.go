@@ -65,7 +65,7 @@ func (o *restoreOptions) askRunning(ctx context.Context) (found running, err err
 	if client := reached[0].Reader(ctx, o.Timeout); client != nil {
 		bounded, cancel := context.WithTimeout(ctx, o.Timeout) // without a quorum, no read is answered
 		defer cancel()
-		found.agents, _ = agentsIn(bounded, past.Live{Client: client})
+		found.agents, _ = recover.AgentsIn(bounded, past.Live{Client: client})
 	}
 	return found, nil
 }

@@ -148,8 +148,8 @@ type archivePlan struct {
 	Undone *restore.LossReport `json:"undone"`
 }
 
-// printArchivePlan ends a dry run. more adds the lines about the targets.
-func (o *restoreOptions) printArchivePlan(from *source.Restorable, more func(*render.Screen)) error {
+// printArchivePlan ends a dry run. reached is for viewUndone, and more adds the lines about the targets.
+func (o *restoreOptions) printArchivePlan(from *source.Restorable, reached int64, more func(*render.Screen)) error {
 	p := from.Plan
 	plan := archivePlan{
 		p.Archive.Location(), string(p.Timeline.ID), int64(p.Revision), int64(p.Chain.Base.Info.Last), len(p.Chain.Segments),
@@ -158,7 +158,7 @@ func (o *restoreOptions) printArchivePlan(from *source.Restorable, more func(*re
 	return o.Print(render.Object{Kind: "ArchiveRestorePlan", Name: plan.Timeline, Value: plan}, func(s *render.Screen) {
 		s.Line(render.Cell{Text: fmt.Sprintf("plan: restore revision %d", p.Revision), Tone: render.Strong})
 		viewMoment(s, p, o.now())
-		o.viewUndone(s, p, from.Loss)
+		viewUndone(s, p, from.Loss, reached)
 		more(s)
 		s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
 	})

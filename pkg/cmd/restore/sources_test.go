@@ -27,11 +27,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
-	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
@@ -204,36 +202,33 @@ func (f *pastFixture) run(t *testing.T, c pastCommand, from pastSource, args []s
 	return result
 }
 
-// recoverOnNode does what recover --on-node does up to the snapshot that the node would restore, and prints the
-// revision of that. The command itself would look at this machine's /etc/kubernetes.
+// recoverOnNode builds the snapshot that the request of recover --on-node names, and prints its
+// revision. The command itself would look at this machine's /etc/kubernetes.
 func (f *pastFixture) recoverOnNode(t *testing.T, s *cli.Session, args []string) int {
 	out := s.Out
 	s.Out, *s.Kube.KubeConfig = io.Discard, f.kubeconfig
 	o := &recoverOptions{Session: s, onNode: true, source: restoreOptions{Target: cli.NewTarget(s), now: time.Now}}
-	o.Node, o.source.outDir = &recover.Node{Node: nodecheck.Node{DataDir: f.dir}}, filepath.Join(f.dir, "restored")
 	flags := pflag.NewFlagSet("recover", pflag.ContinueOnError)
 	o.source.addSource(flags)
 	err := errors.Join(flags.Parse(args), o.complete(nil))
 	if err == nil {
 		err = o.source.findSource(t.Context())
 	}
-	if err == nil && o.Snapshot == "" && o.source.hasSource() {
-		err = o.fetch(t.Context(), filepath.Join(f.dir, "fetched.db"))
-	}
-	if err == nil && o.Snapshot == "" {
+	if err == nil && !o.source.hasSource() {
 		_, _ = fmt.Fprintln(out, "no backup")
 		return cli.ExitOK
 	}
-	var file *snapshot.File
-	if err == nil {
-		file, err = snapshot.Open(t.Context(), o.Snapshot)
+	var from *source.Restorable
+	if request := o.request(); err == nil {
+		from, err = source.Snapshot(t.Context(), request.Source, request.Moment, f.dir)
 	}
 	if err != nil {
 		fault := s.Explain(err, "kubectl etcd recover")
 		s.Noticef("error: %s", fault.Message)
 		return fault.Code
 	}
-	_, _ = fmt.Fprintln(out, "revision", file.Contents.Revision)
+	defer from.Close()
+	_, _ = fmt.Fprintln(out, "revision", from.File.Contents.Revision)
 	return cli.ExitOK
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 // Backup is a state to restore, with the node files that fit it.
@@ -68,8 +69,8 @@ func ReadArchive(ctx context.Context, from *source.Plan, scratch string, candida
 	return b, b.choose(ctx, data, candidates, now)
 }
 
-// SystemOf returns k3s or RKE2 if an archive is from one of them. It gives up after some seconds.
-func SystemOf(ctx context.Context, from *source.Plan, scratch string) distro.System {
+// systemOfArchive returns k3s or RKE2 if an archive is from one of them. It gives up after some seconds.
+func systemOfArchive(ctx context.Context, from *source.Plan, scratch string) distro.System {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	scratch, err := source.ScratchDir(scratch)
@@ -85,6 +86,16 @@ func SystemOf(ctx context.Context, from *source.Plan, scratch string) distro.Sys
 		kv, _ := past.Get(ctx, data, key, 0) // then it is not known
 		return kv != nil
 	})
+}
+
+// SystemOf returns the distribution that a snapshot is from, if it shows one.
+func SystemOf(ctx context.Context, file *snapshot.File) distro.System {
+	reader, size, done, err := file.Reader()
+	if err != nil {
+		return distro.System{}
+	}
+	defer done()
+	return restore.RosterOriginOf(ctx, reader, size).System
 }
 
 func (b *Backup) choose(ctx context.Context, data past.Source, candidates []Candidate, now time.Time) (err error) {

@@ -53,7 +53,7 @@ func TestPlanKnowsEncryptedPods(t *testing.T) {
 	for resource, want := range map[string]bool{"secrets": false, "pods": true} {
 		w := newWorld()
 		w.files[encYAML] = "resources: [{resources: [" + resource + "]}]"
-		if w.mustPlan(t).EncryptedPods() != want {
+		if w.mustPlan(t).encryptedPods != want {
 			t.Errorf("%s: want %v", resource, want)
 		}
 	}

@@ -1,6 +1,10 @@
 package rebuild
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+)
 
 // Misfit is the kind of a [Rejection].
 type Misfit string
@@ -26,6 +30,8 @@ type Rejection struct {
 	Reason  Misfit      `json:"reason"`
 	Problem string      `json:"problem"`
 	Next    string      `json:"next"` // the next step
+	// System is the distribution that the backup is from, if [PlanMachine] has recognized one. Those have no node files.
+	System distro.System `json:"-"`
 
 	passed int // checks
 }

@@ -31,7 +31,7 @@ type Plan struct {
 	// Replaces means that the backup has a Node of this name, which the machine takes over.
 	Replaces bool `json:"replaces,omitempty"`
 
-	Backup    string      `json:"request"` // the digest of [Request.Backup]
+	Backup    string      `json:"request"` // a digest that recognizes the request's backup
 	Revision  int64       `json:"revision"`
 	Version   string      `json:"kubernetesVersion"`
 	NodeFiles FilesOrigin `json:"nodeFiles"`
@@ -60,9 +60,6 @@ type Plan struct {
 	encryptedPods  bool
 	knowsExtraArgs bool
 }
-
-// EncryptedPods is as in a recovery's review.
-func (p *Plan) EncryptedPods() bool { return p.encryptedPods }
 
 // KnowsExtraArgs reports whether the node files show the old node's KUBELET_EXTRA_ARGS.
 func (p *Plan) KnowsExtraArgs() bool { return p.knowsExtraArgs }
@@ -111,10 +108,10 @@ func (p *Plan) keep(paths []string) {
 	p.order.Record.Plan.Kept, p.order.Record.Plan.Files = p.Kept, p.Files
 }
 
-// Continues reports whether a request means the rebuild of this plan.
-func (p *Plan) Continues(r Request) bool {
+// continues reports whether a request means the rebuild of this plan.
+func (p *Plan) continues(r Request) bool {
 	address, _ := netip.ParseAddr(cmp.Or(r.Address, p.Address)) // one that is not valid differs
-	return digest([]byte(r.Backup)) == p.Backup && cmp.Or(r.Name, p.Node) == p.Node && address.Unmap().String() == p.Address
+	return digest([]byte(r.backup)) == p.Backup && cmp.Or(r.Name, p.Node) == p.Node && address.Unmap().String() == p.Address
 }
 
 func (p *Plan) warn(format string, values ...any) {
@@ -221,7 +218,7 @@ func NewPlan(m Survey, b *Backup, r Request) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Backup: digest([]byte(r.Backup)), Revision: b.Revision, Version: o.Version, NodeFiles: *b.Fit.Chosen, order: &order{}}
+	p := &Plan{Backup: digest([]byte(r.backup)), Revision: b.Revision, Version: o.Version, NodeFiles: *b.Fit.Chosen, order: &order{}}
 	for _, caveat := range b.Fit.Caveats {
 		p.warn("%s", caveat)
 	}

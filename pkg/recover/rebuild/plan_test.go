@@ -330,7 +330,8 @@ func TestCheckSendsNoKey(t *testing.T) {
 
 // What the plan has only warned of must not stop the rebuild once the machine is prepared.
 func TestJobLeavesKeysToThePlan(t *testing.T) {
-	r := Request{Options: recover.Options{Overruled: []nodecheck.ObstacleKind{nodecheck.LostKind}}}
+	var r Request
+	r.Overruled = []nodecheck.ObstacleKind{nodecheck.LostKind}
 	if got := r.job().Overruled; !slices.Equal(got, []nodecheck.ObstacleKind{nodecheck.LostKind, nodecheck.CAKind}) {
 		t.Errorf("it overrules %q", got)
 	}
@@ -343,13 +344,13 @@ func TestContinues(t *testing.T) {
 		request Request
 		want    bool
 	}{
-		{Request{Backup: backup}, true},
-		{Request{Backup: backup, Name: "new", Address: "fd00:0::2"}, true},
-		{Request{Backup: "archive a at 7"}, false},
-		{Request{Backup: backup, Name: "other"}, false},
-		{Request{Backup: backup, Address: "fd00::3"}, false},
+		{Request{backup: backup}, true},
+		{Request{backup: backup, Name: "new", Address: "fd00:0::2"}, true},
+		{Request{backup: "archive a at 7"}, false},
+		{Request{backup: backup, Name: "other"}, false},
+		{Request{backup: backup, Address: "fd00::3"}, false},
 	} {
-		if p.Continues(test.request) != test.want {
+		if p.continues(test.request) != test.want {
 			t.Errorf("%+v: want %v", test.request, test.want)
 		}
 	}

@@ -3,14 +3,14 @@
 // It only prepares the machine. The data is restored by the recovery of package recover, as on any other node:
 //
 //  1. [Open] copies this program to the machine, and takes a [Survey].
-//  2. [NewPlan] decides everything, without I/O, from the files that package fitting has chosen for the backup.
-//  3. [Machine.Check] finds what is in the way on the machine. Nothing has changed so far.
-//  4. [Machine.Start] writes the files, lets kubeadm make the node's own certificates, and runs the recovery. The
-//     manifests are held from the start, and only the recovery releases them, so no API server sees an empty etcd.
-//  5. [Machine.Conclude] finds out what works, and what remains to do.
+//  2. [PlanMachine] chooses the node files that fit the backup, decides everything from them, and finds what is in the way
+//     on the machine. Nothing has changed so far.
+//  3. [MachinePlan.Run] writes the files, lets kubeadm make the node's own certificates, and runs the recovery. The
+//     manifests are held from the start, and only the recovery releases them, so no API server sees an empty etcd. It then
+//     finds out what works, and what remains to do.
 //
-// Until the recovery has a plan, nothing has run, and an interrupted rebuild starts over. After that, [Machine.Resume]
-// finishes it without the backup. [Serve] is the machine's side.
+// Until the recovery has a plan, nothing has run, and an interrupted rebuild starts over. After that, the same calls
+// finish it without the backup. [Serve] is the machine's side.
 package rebuild
 
 import (
@@ -28,12 +28,16 @@ import (
 
 // Request is what a user asks for.
 type Request struct {
-	recover.Options
+	recover.Request
 
-	// Backup recognizes the backup and its moment when the command is repeated, whatever that moment means by then.
-	Backup string
+	// Files are the node files that the user has given. Without them, those of the archive are taken.
+	Files []Candidate
 	// Name, Address and Socket are the node's. Each is chosen if it is empty.
 	Name, Address, Socket string
+	Now                   func() time.Time
+
+	// backup recognizes the backup and its moment when the command is repeated, whatever that moment means by then.
+	backup string
 }
 
 // jobRequest is the [recover.RemoteJob.Request] of every rebuild.
@@ -57,9 +61,6 @@ type Machine struct {
 	notice  func(string)
 }
 
-// Ahead returns how far the machine's clock is ahead of this one's.
-func (m *Machine) Ahead() time.Duration { return m.ahead }
-
 // Open copies this program to a machine, and looks at it. notice gets the progress of all later calls too.
 func Open(ctx context.Context, target node.Target, program *node.Binary, notice func(string)) (*Machine, error) {
 	m := &Machine{target: target, program: program, notice: notice}
@@ -73,8 +74,8 @@ func Open(ctx context.Context, target node.Target, program *node.Binary, notice 
 	return m, errors.Join(failed...)
 }
 
-// Check returns a [nodecheck.ObstacleError] if something on the machine is in the way. It sends no key, and changes nothing.
-func (m *Machine) Check(ctx context.Context, p *Plan, r Request) error {
+// check returns a [nodecheck.ObstacleError] if something on the machine is in the way. It sends no key, and changes nothing.
+func (m *Machine) check(ctx context.Context, p *Plan, r Request) error {
 	a, err := m.ask(ctx, request{Op: opCheck, Order: p.order.withoutContents()})
 	if err != nil {
 		return err
@@ -84,17 +85,17 @@ func (m *Machine) Check(ctx context.Context, p *Plan, r Request) error {
 	return recover.RefuseObstacles(a.Obstacles, r.Overruled)
 }
 
-// Send gives the prepared node the backup, with [recover.SendFile] or [recover.SendArchive].
-type Send func(context.Context, *recover.Remote) (*recover.Review, error)
+// sender gives the prepared node the backup.
+type sender func(context.Context, *recover.Remote) (*recover.Review, error)
 
-// Start prepares the machine, restores the backup there, and waits for the result.
-func (m *Machine) Start(ctx context.Context, p *Plan, r Request, send Send) (*recover.Proof, error) {
+// start prepares the machine, restores the backup there, and waits for the result.
+func (m *Machine) start(ctx context.Context, p *Plan, r Request, send sender) (*recover.Proof, error) {
 	m.notice(fmt.Sprintf("preparing %s: keys, certificates and the kubelet", p.Node))
 	a, err := m.ask(ctx, request{Op: opFurnish, Order: *p.order})
 	if err != nil {
 		return nil, &UnfinishedError{err}
 	}
-	if err := recover.RefuseObstacles(a.Obstacles, nil); err != nil { // the machine has changed since Check
+	if err := recover.RefuseObstacles(a.Obstacles, nil); err != nil { // the machine has changed since check
 		return nil, err
 	}
 	jobs, err := m.jobs(ctx, p, r, send)
@@ -105,7 +106,7 @@ func (m *Machine) Start(ctx context.Context, p *Plan, r Request, send Send) (*re
 }
 
 // jobs sends the backup, and makes the checks of every recovery. All old members count as lost.
-func (m *Machine) jobs(ctx context.Context, p *Plan, r Request, send Send) ([]recover.RemoteJob, error) {
+func (m *Machine) jobs(ctx context.Context, p *Plan, r Request, send sender) ([]recover.RemoteJob, error) {
 	nodes, err := m.nodes(ctx)
 	if err != nil {
 		return nil, err
@@ -148,9 +149,9 @@ func (m *Machine) nodes(ctx context.Context) ([]*recover.Remote, error) {
 	return nodes, errors.Join(failed...)
 }
 
-// Resume lets the recovery of an earlier command go on, and waits for its result. The proof is nil if that result has
+// resume lets the recovery of an earlier command go on, and waits for its result. The proof is nil if that result has
 // already been shown.
-func (m *Machine) Resume(ctx context.Context, r Request) (*recover.Proof, error) {
+func (m *Machine) resume(ctx context.Context, r Request) (*recover.Proof, error) {
 	nodes, err := m.nodes(ctx)
 	switch {
 	case err != nil:
@@ -165,12 +166,6 @@ func (m *Machine) Resume(ctx context.Context, r Request) (*recover.Proof, error)
 		return nil, nil
 	}
 	return unfinished(proof, err)
-}
-
-// Conclude returns what works, and what remains to do. proof is that of [Machine.Start] or [Machine.Resume].
-func (m *Machine) Conclude(ctx context.Context, proof *recover.Proof) (*Result, error) {
-	a, err := m.ask(ctx, request{Op: opConclude, Proof: proof})
-	return a.Result, err
 }
 
 // UnfinishedError is an error after the machine has been changed. The same request can be repeated.

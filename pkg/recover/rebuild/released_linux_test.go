@@ -32,7 +32,7 @@ func checkReleasedRecord(t *testing.T, released string) {
 	if r.Began.IsZero() || r.Settled || r.Proven || !slices.ContainsFunc(r.Created, s.holds) || !slices.Contains(r.Made, r.Serving) {
 		t.Errorf("the record is %+v", r)
 	}
-	if !p.Continues(Request{Backup: "the latest backup"}) || p.Continues(Request{Backup: "another backup"}) {
+	if !p.continues(Request{backup: "the latest backup"}) || p.continues(Request{backup: "another backup"}) {
 		t.Error("the plan doesn't recognize its request")
 	}
 

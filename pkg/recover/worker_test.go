@@ -1,4 +1,4 @@
-package restore
+package recover
 
 import (
 	"errors"
@@ -7,7 +7,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
 
@@ -20,7 +19,7 @@ func TestRecoverYieldsOnlyWithAQuorum(t *testing.T) {
 	}
 	defer other.Leave()
 	members := c.Sources()
-	if _, err := lockForRecovery(t.Context(), members); !errors.Is(err, recover.ErrRefused) || !errors.Is(err, lock.ErrHeld) {
+	if _, err := lockForRecovery(t.Context(), members); !errors.Is(err, ErrRefused) || !errors.Is(err, lock.ErrHeld) {
 		t.Errorf("during a defragmentation: %v", err)
 	}
 	c.Members[c.Leader()].Stop()
