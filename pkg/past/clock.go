@@ -15,6 +15,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
+// CompactionInterval is the default interval at which API servers compact etcd. They keep the revisions of
+// one interval.
+const CompactionInterval = 5 * time.Minute
+
 // ErrNoClock means that there is no Lease to find the time of a revision with.
 var ErrNoClock = errors.New("there is no Kubernetes Lease that shows the time")
 

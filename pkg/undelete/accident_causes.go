@@ -22,7 +22,7 @@ const (
 )
 
 // understand finds the cause of each deletion, and what its key has now.
-func (l *Log) understand(ctx context.Context, now past.Source, backup bool) error {
+func (l *deletionLog) understand(ctx context.Context, now past.Source, backup bool) error {
 	if err := l.findReleases(ctx); err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (d *deletion) revision() int64 {
 
 // spareDependents counts an object as part of an accident if it was deleted shortly before its controller, as in
 // "kubectl delete secrets,databases --all". Types that controllers replace all the time remain housekeeping.
-func (l *Log) spareDependents() {
+func (l *deletionLog) spareDependents() {
 	controllers := map[types.UID]*deletion{}
 	for _, d := range slices.Backward(l.deletions) {
 		if d.meta == nil {
@@ -85,7 +85,7 @@ func (d *deletion) isReplaceable() bool {
 
 // skipHiddenMarks brings an encrypted object back as it was when its accident began. A later write may be the mark of its
 // deletion, which can't be seen.
-func (l *Log) skipHiddenMarks() {
+func (l *deletionLog) skipHiddenMarks() {
 	roots := slices.DeleteFunc(slices.Clone(l.deletions), func(d *deletion) bool { return d.parent != nil || d.routine })
 	for _, group := range l.inGroups(roots) {
 		for _, d := range group {
@@ -110,7 +110,7 @@ func (d *deletion) places() []registry.Object {
 }
 
 // link gives each deletion its parent: that of its owner, or else that of its namespace or its definition.
-func (l *Log) link() {
+func (l *deletionLog) link() {
 	byUID, byName := map[types.UID][]*deletion{}, map[registry.Object][]*deletion{}
 	for _, d := range l.deletions {
 		if byName[d.Object] = append(byName[d.Object], d); d.meta != nil {
@@ -132,7 +132,7 @@ func (l *Log) link() {
 			for _, owner := range d.meta.OwnerReferences {
 				adopt(byUID[owner.UID], true)
 			}
-			for _, owner := range OwnerNames(d.Namespace, d.meta.OwnerReferences) { // an encrypted one has no UID
+			for _, owner := range ownerNames(d.Namespace, d.meta.OwnerReferences) { // an encrypted one has no UID
 				adopt(slices.DeleteFunc(slices.Clone(byName[owner]), func(p *deletion) bool { return p.meta != nil || p.value.Key == "" }), true)
 			}
 		}
@@ -251,7 +251,7 @@ func (d *deletion) isRebuilt() bool {
 }
 
 // lookNow finds out what the keys have now. The history of the running etcd shows which of them exist.
-func (l *Log) lookNow(ctx context.Context, now past.Source, backup bool) error {
+func (l *deletionLog) lookNow(ctx context.Context, now past.Source, backup bool) error {
 	asked := slices.DeleteFunc(slices.Clone(l.deletions), func(d *deletion) bool {
 		return transient(d.Object) || !backup && d.gone > 0 && d.again == 0
 	})
@@ -277,7 +277,7 @@ func (d *deletion) presenceOf(kv past.KeyValue) presence {
 	meta, err := registry.Metadata(kv.Value)
 	switch readable := err == nil && d.meta != nil; {
 	case err == nil && d.meta == nil && meta.DeletionTimestamp != nil && kv.CreateRevision == d.value.CreateRevision:
-		return going // see package marks
+		return going // see marks.go
 	case readable && meta.UID != d.meta.UID, !readable && !bytes.Equal(kv.Value, d.value.Value):
 		return replaced
 	case readable && meta.DeletionTimestamp != nil:

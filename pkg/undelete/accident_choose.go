@@ -14,8 +14,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// Filter selects deletions. Each comes with all that followed from it. The zero Filter selects all but the housekeeping.
-type Filter struct {
+// logFilter selects deletions. Each comes with all that followed from it. The zero value selects all but the housekeeping.
+type logFilter struct {
 	Since, Until int64           // revisions at which they may have begun, both included; 0 for no limit
 	Namespace    string          // only that namespace, and what is in it
 	Labels       labels.Selector // may be nil
@@ -25,18 +25,26 @@ type Filter struct {
 	Cancels      bool            // see [Target]
 }
 
-func (f Filter) narrows(d *deletion) bool {
+func (f logFilter) narrows(d *deletion) bool {
 	in := f.Namespace == "" || d.Namespace == f.Namespace || d.is(accidentNamespaces) && d.Name == f.Namespace
 	return in && (f.Labels == nil || d.meta != nil && f.Labels.Matches(labels.Set(d.meta.Labels)))
 }
 
+// cannotReadLabelsOf reports whether the filter may mean an object that is not back, but its labels are encrypted.
+func (f logFilter) cannotReadLabelsOf(d *deletion) bool {
+	sealed := f.Labels != nil && d.meta == nil
+	absent := d.now == missing || d.now == going
+	matters := !d.root().routine && !transient(d.Object) && (logFilter{Namespace: f.Namespace}).narrows(d)
+	return sealed && absent && matters
+}
+
 // hasRemovalOf reports whether the period has the removal of a decrypted object. A list that was made without the key shows
 // neither its mark nor its controller, and its period must still mean that object if the key is added.
-func (f Filter) hasRemovalOf(d *deletion) bool {
+func (f logFilter) hasRemovalOf(d *deletion) bool {
 	return d.value.Encrypted != nil && max(f.Since, 1) <= d.gone && d.gone <= f.Until
 }
 
-// accidentSelection is the result of a Filter.
+// accidentSelection is the result of a logFilter.
 type accidentSelection struct {
 	members      []*deletion
 	tops         map[*deletion]bool // the members whose parent is not a member
@@ -48,7 +56,7 @@ type accidentSelection struct {
 }
 
 // choose applies a filter. Of several deletions of one key, it takes the last.
-func (l *Log) choose(f Filter) accidentSelection {
+func (l *deletionLog) choose(f logFilter) accidentSelection {
 	s := accidentSelection{tops: map[*deletion]bool{}}
 	names, releases := map[string][]Name{}, map[release]bool{}
 	for _, n := range f.Names {
@@ -87,8 +95,7 @@ func (l *Log) choose(f Filter) accidentSelection {
 		switch {
 		case member(d):
 			s.members, s.tops[d] = append(s.members, d), d.parent == nil || !member(d.parent)
-		case f.Labels != nil && d.meta == nil && (d.now == missing || d.now == going) && !d.root().routine && !transient(d.Object) &&
-			(Filter{Namespace: f.Namespace}).narrows(d) && (f.Names == nil || named(d)):
+		case f.cannotReadLabelsOf(d) && (f.Names == nil || named(d)):
 			s.sealed = append(s.sealed, d)
 		case !f.All && d.root().routine && f.narrows(d):
 			s.housekeeping++
@@ -104,22 +111,22 @@ func (l *Log) choose(f Filter) accidentSelection {
 	return s
 }
 
-// Choice is deleted objects with their values. It needs no history to bring them back.
-type Choice struct {
+// logChoice is deleted objects with their values. It needs no history to bring them back.
+type logChoice struct {
 	// Unknown are the names of the filter for which there is no deletion.
 	Unknown []Name
 
-	log   *Log
-	kept  Kept
+	log   *deletionLog
+	kept  keptObjects
 	going string // the key of an object that was still being deleted, or ""
 
 	named     bool // the filter has names
-	omitted   []Omission
+	omitted   []omission
 	revisions map[registry.Object]int64 // see RevisionOf
 }
 
 // Choose returns the objects that a filter selects, or [past.ErrNotDeleted] if there are none.
-func (l *Log) Choose(f Filter) (*Choice, error) {
+func (l *deletionLog) Choose(f logFilter) (*logChoice, error) {
 	s := l.choose(f)
 	s.members = slices.DeleteFunc(s.members, func(d *deletion) bool { return d.value.Key == "" })
 	if len(s.members) == 0 && len(s.sealed) > 0 {
@@ -128,7 +135,7 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 	if len(s.members) == 0 {
 		return nil, fmt.Errorf("%w between revisions %d and %d", past.ErrNotDeleted, max(f.Since, l.From), l.lastOf(f))
 	}
-	c := &Choice{log: l, kept: Kept{Then: l.source, Revision: l.To, Seen: l.seen}, named: f.Names != nil, revisions: map[registry.Object]int64{}}
+	c := &logChoice{log: l, kept: keptObjects{Then: l.source, Revision: l.To, Seen: l.seen}, named: f.Names != nil, revisions: map[registry.Object]int64{}}
 	var chosen []registry.Object
 	byName := map[string][]*deletion{}
 	for _, d := range s.members {
@@ -163,7 +170,7 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 	c.note("another object of this name was deleted before; the later one comes back", s.earlier)
 	c.note("Helm had marked it as uninstalling before the history begins; to use the release again, run helm rollback",
 		slices.DeleteFunc(slices.Clone(s.members), func(d *deletion) bool { return d.version() == 0 || !uninstalling(d.meta) }))
-	c.omit(ReasonSealedLabels, s.sealed)
+	c.omit(reasonSealedLabels, s.sealed)
 	if s.housekeeping > 0 && f.Names == nil {
 		c.note("stays deleted because it has a controller, but that has not created it again; to bring it back, name it", s.unreturned)
 		c.kept.Notes = append(c.kept.Notes, Note{Text: "left out as housekeeping: " + etcd.Count(s.housekeeping, "object") + "; --all includes them"})
@@ -172,7 +179,7 @@ func (l *Log) Choose(f Filter) (*Choice, error) {
 }
 
 // noteEdges says where a period may not be the accident that the user means.
-func (c *Choice) noteEdges(f Filter, members []*deletion) {
+func (c *logChoice) noteEdges(f logFilter, members []*deletion) {
 	if f.Names != nil {
 		return
 	}
@@ -209,7 +216,7 @@ func (c *Choice) noteEdges(f Filter, members []*deletion) {
 
 // addEncrypted lets the plan guess which of the other encrypted objects had an owner that comes back. Those after until
 // belong to another accident, and are only named while the chosen one may have caused them.
-func (c *Choice) addEncrypted(members []*deletion, until int64) {
+func (c *logChoice) addEncrypted(members []*deletion, until int64) {
 	var later []*deletion
 	ended := slices.MaxFunc(members, func(a, b *deletion) int { return cmp.Compare(a.gone, b.gone) }).gone
 	for _, d := range c.log.deletions {
@@ -224,7 +231,7 @@ func (c *Choice) addEncrypted(members []*deletion, until int64) {
 	c.note("encrypted, so the owner is not known; stays deleted because it was deleted after --until; to bring it back, name it", later)
 }
 
-func (c *Choice) note(text string, about []*deletion) {
+func (c *logChoice) note(text string, about []*deletion) {
 	note := Note{Text: text}
 	for _, d := range about {
 		note.Objects = append(note.Objects, Object{Object: d.Object})
@@ -234,7 +241,7 @@ func (c *Choice) note(text string, about []*deletion) {
 	}
 }
 
-func (l *Log) lastOf(f Filter) int64 {
+func (l *deletionLog) lastOf(f logFilter) int64 {
 	if f.Until > 0 {
 		return f.Until
 	}
@@ -242,19 +249,19 @@ func (l *Log) lastOf(f Filter) int64 {
 }
 
 // Target returns the objects that were chosen, without what belongs to them.
-func (c *Choice) Target() Target { return c.kept.Target }
+func (c *logChoice) Target() Target { return c.kept.Target }
 
 // Leave adds an object to those that the plan names as staying deleted.
-func (c *Choice) Leave(o registry.Object, reason string) {
+func (c *logChoice) Leave(o registry.Object, reason string) {
 	c.kept.Left = append(c.kept.Left, Left{Object: Object{Object: o}, Reason: reason})
 }
 
 // Kept returns what a plan is made from. It fails if the running etcd has forgotten how a deletion went on that had not
 // ended when the log was read.
-func (c *Choice) Kept(ctx context.Context, now past.Source) (Kept, error) {
+func (c *logChoice) Kept(ctx context.Context, now past.Source) (keptObjects, error) {
 	if c.going != "" {
 		if _, err := past.Get(ctx, now, c.going, c.kept.Seen); err != nil {
-			return Kept{}, err
+			return keptObjects{}, err
 		}
 	}
 	return c.kept, nil

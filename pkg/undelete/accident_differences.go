@@ -35,18 +35,19 @@ type Difference struct {
 	revision int64 // of its last write; 0 unless the values have to be compared
 }
 
-// Differences returns what differs between then at a revision and the running etcd, sorted by key, except for Events and
+// findDifferences returns what differs between then at a revision and the running etcd, sorted by key, except for Events and
 // Leases. If namespace is set, it is only that namespace, and what is in it.
-func Differences(ctx context.Context, then, now past.Source, revision int64, prefix, namespace string) ([]Difference, error) {
+func findDifferences(ctx context.Context, then, now past.Source, revision int64, prefix, namespace string) ([]Difference, error) {
 	_, head, err := now.Bounds(ctx)
 	if err != nil {
 		return nil, err
 	}
-	l, found := &Log{prefix: prefix}, []Difference{}
+	l, found := &deletionLog{prefix: prefix}, []Difference{}
 	add := func(action Action, kv past.KeyValue, written int64) {
 		o, ok := l.parse(kv.Key)
 		allocator := o.Group == "" && o.Resource == "ranges" // the API server's own record of addresses and ports
-		if ok && !transient(o) && !allocator && (Filter{Namespace: namespace}).narrows(&deletion{Object: o}) {
+		lasting := ok && !transient(o) && !allocator
+		if lasting && (logFilter{Namespace: namespace}).narrows(&deletion{Object: o}) {
 			found = append(found, Difference{Action: action, Object: o, key: kv.Key, revision: written})
 		}
 	}
@@ -85,8 +86,8 @@ func Differences(ctx context.Context, then, now past.Source, revision int64, pre
 	return slices.DeleteFunc(found, func(d Difference) bool { return d.Action == "" }), nil
 }
 
-// Overwritten reports whether an object was never deleted since a revision of then, and has or may have other content now.
-func Overwritten(ctx context.Context, then, now past.Source, revision int64, key string) (bool, error) {
+// wasOverwritten reports whether an object was never deleted since a revision of then, and has or may have other content now.
+func wasOverwritten(ctx context.Context, then, now past.Source, revision int64, key string) (bool, error) {
 	was, err := past.Get(ctx, then, key, revision)
 	if err != nil || was == nil {
 		return false, err

@@ -41,7 +41,7 @@ func (d *deletion) release() release {
 
 // findReleases tells the records that Helm has pruned from those of an uninstall. That begins when Helm marks the newest
 // record as "uninstalling" (Uninstall.Run in its pkg/action), and with that mark the release could not be upgraded.
-func (l *Log) findReleases(ctx context.Context) error {
+func (l *deletionLog) findReleases(ctx context.Context) error {
 	records, installed := map[release][]*deletion{}, map[release][]*deletion{}
 	for _, d := range l.deletions {
 		if r, version := recordOf(d.Object); version > 0 {
@@ -72,7 +72,7 @@ func (l *Log) findReleases(ctx context.Context) error {
 
 // findUninstall lets records come back as they were before the mark, and the release's objects too: a hook may have changed
 // them. The records count as deleted with the first of these, however long Helm has waited for them.
-func (l *Log) findUninstall(ctx context.Context, records, installed []*deletion) (err error) {
+func (l *deletionLog) findUninstall(ctx context.Context, records, installed []*deletion) (err error) {
 	newest := slices.MaxFunc(records, func(a, b *deletion) int { return a.version() - b.version() })
 	var objects []*deletion
 	for _, group := range l.inGroups(slices.DeleteFunc(slices.Clone(installed), func(d *deletion) bool { return d.began > newest.began })) {
@@ -105,7 +105,7 @@ func (d *deletion) version() int {
 }
 
 // newestRecord returns the highest version of a record's release that exists after its deletion.
-func (l *Log) newestRecord(ctx context.Context, d *deletion) (newest int, err error) {
+func (l *deletionLog) newestRecord(ctx context.Context, d *deletion) (newest int, err error) {
 	if d.began > l.To { // the source doesn't show that
 		return 0, nil
 	}
@@ -128,7 +128,7 @@ func uninstalling(meta *metav1.PartialObjectMetadata) bool {
 }
 
 // readMark returns the first of a record's last writes that have the mark, or 0. Helm writes it again before each hook.
-func (l *Log) readMark(ctx context.Context, record *deletion) (mark int64, err error) {
+func (l *deletionLog) readMark(ctx context.Context, record *deletion) (mark int64, err error) {
 	for _, revision := range slices.Backward(record.writes) {
 		kv, err := past.Get(ctx, l.source, record.key, revision)
 		if err != nil || kv == nil {
@@ -144,7 +144,7 @@ func (l *Log) readMark(ctx context.Context, record *deletion) (mark int64, err e
 
 // guessMark is readMark for an encrypted record. The mark is written just before the release's first object is deleted,
 // and before each pre-delete hook. The first two writes are those of the installation.
-func (l *Log) guessMark(record *deletion, deleted int64) int64 {
+func (l *deletionLog) guessMark(record *deletion, deleted int64) int64 {
 	writes := record.writes
 	if record.born {
 		writes = writes[min(len(writes), 2):]

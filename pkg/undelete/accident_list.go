@@ -66,7 +66,7 @@ type Listing struct {
 }
 
 // apart reports whether two revisions belong to different accidents.
-func (l *Log) apart(earlier, later int64) bool {
+func (l *deletionLog) apart(earlier, later int64) bool {
 	switch {
 	case earlier <= l.To && later > l.To: // any time after a backup
 		return true
@@ -77,7 +77,7 @@ func (l *Log) apart(earlier, later int64) bool {
 }
 
 // inGroups sorts deletions, and splits them where they are apart.
-func (l *Log) inGroups(deletions []*deletion) (groups [][]*deletion) {
+func (l *deletionLog) inGroups(deletions []*deletion) (groups [][]*deletion) {
 	deletions = slices.SortedStableFunc(slices.Values(deletions), func(a, b *deletion) int { return cmp.Compare(a.began, b.began) })
 	for i, d := range deletions {
 		if i == 0 || l.apart(deletions[i-1].began, d.began) || l.turnsElsewhere(groups[len(groups)-1], d) {
@@ -89,7 +89,7 @@ func (l *Log) inGroups(deletions []*deletion) (groups [][]*deletion) {
 }
 
 // turnsElsewhere reports whether a deletion follows a group after a pause, in a namespace that the group has not touched.
-func (l *Log) turnsElsewhere(group []*deletion, d *deletion) bool {
+func (l *deletionLog) turnsElsewhere(group []*deletion, d *deletion) bool {
 	if d.home() == "" || l.TimeOf(d.began).Sub(l.TimeOf(group[len(group)-1].began)) <= accidentPause {
 		return false
 	}
@@ -106,7 +106,7 @@ func (d *deletion) home() string {
 }
 
 // Accidents lists the deletions that a filter selects, unless all their objects are back.
-func (l *Log) Accidents(f Filter) Listing {
+func (l *deletionLog) Accidents(f logFilter) Listing {
 	s := l.choose(f)
 	listing := Listing{Accidents: []Accident{}, Housekeeping: s.housekeeping, Sealed: len(s.sealed)}
 	for _, d := range s.orphans {

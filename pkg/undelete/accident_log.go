@@ -18,11 +18,9 @@ import (
 
 // This part of the package finds the objects that were deleted, without needing their names.
 //
-// [ReadLog] makes a [Log] from the history of an etcd or a backup. The log knows which deletion followed from which, and which
-// were Kubernetes' own housekeeping. [Log.Accidents] groups the rest by time, and [Log.Choose] returns some of them with
-// their values, ready for a plan of package undelete. [Differences] compares two whole revisions.
-//
-// The package prints nothing, and writes nothing.
+// [readLog] makes a [deletionLog] from the history of an etcd or a backup. The log knows which deletion followed from which, and which
+// were Kubernetes' own housekeeping. [deletionLog.Accidents] groups the rest by time, and [deletionLog.Choose] returns some of them with
+// their values, ready for a plan.
 
 // ErrTooMuch means that the deleted objects are larger than maxBytes.
 var ErrTooMuch = errors.New("more than 1 GiB of objects was deleted in that time")
@@ -71,8 +69,8 @@ const (
 	replaced          // another object
 )
 
-// Log has the deletions in the history of a source.
-type Log struct {
+// deletionLog has the deletions in the history of a source.
+type deletionLog struct {
 	// From and To are the oldest and the newest revision that was read.
 	From, To int64
 	// Now is the time of To, by the cluster's clock. It is zero if no Lease shows the time.
@@ -91,27 +89,27 @@ type Log struct {
 
 // Lasting returns the end of a period, for a command that runs later. By then an archive may have the deletions that are now
 // after its end, with their real revisions.
-func (l *Log) Lasting(until int64) int64 {
+func (l *deletionLog) Lasting(until int64) int64 {
 	if until > l.To {
 		return max(until, l.seen)
 	}
 	return until
 }
 
-// ReadLog reads the deletions in then. now is the running etcd. If then is a backup, all that it has and now hasn't counts as
+// readLog reads the deletions in then. now is the running etcd. If then is a backup, all that it has and now hasn't counts as
 // deleted just after its end. prefix is that of all keys, with the last slash. If since is set, the log begins shortly before
 // that revision: a long history is hard work for etcd.
-func ReadLog(ctx context.Context, then, now past.Source, backup bool, prefix string, since int64) (*Log, error) {
+func readLog(ctx context.Context, then, now past.Source, backup bool, prefix string, since int64) (*deletionLog, error) {
 	floor, head, err := then.Bounds(ctx)
 	if err != nil {
 		return nil, err
 	}
-	l := &Log{source: then, prefix: prefix, From: min(max(floor, since-partRevisions), head), To: head, seen: head}
+	l := &deletionLog{source: then, prefix: prefix, From: min(max(floor, since-partRevisions), head), To: head, seen: head}
 	l.compacted = floor > 1 && l.From == floor
 	err = l.readHistory(ctx)
 	if errors.Is(err, past.ErrForgotten) { // etcd may have been compacted just now
 		if floor, _, boundsErr := then.Bounds(ctx); boundsErr == nil && floor > l.From && (since == 0 || since > floor) {
-			return ReadLog(ctx, then, now, backup, prefix, since)
+			return readLog(ctx, then, now, backup, prefix, since)
 		}
 	}
 	if err == nil && backup {
@@ -123,18 +121,18 @@ func ReadLog(ctx context.Context, then, now past.Source, backup bool, prefix str
 	return l, l.understand(ctx, now, backup)
 }
 
-// CompareStates returns the log in which all that then has at a revision, and now hasn't, was deleted just after that revision.
-func CompareStates(ctx context.Context, then, now past.Source, revision int64, prefix string) (*Log, error) {
-	l := &Log{source: then, prefix: prefix, From: revision, To: revision, ticks: &past.TickLog{}}
+// compareStates returns the log in which all that then has at a revision, and now hasn't, was deleted just after that revision.
+func compareStates(ctx context.Context, then, now past.Source, revision int64, prefix string) (*deletionLog, error) {
+	l := &deletionLog{source: then, prefix: prefix, From: revision, To: revision, ticks: &past.TickLog{}}
 	if err := l.compare(ctx, now); err != nil {
 		return nil, err
 	}
 	return l, l.understand(ctx, now, true)
 }
 
-// CompareOlder is [CompareStates] for a state before those of l. It leaves out the objects that l has, and those that l has left out.
-func (l *Log) CompareOlder(ctx context.Context, then, now past.Source, revision int64) (*Log, error) {
-	older := &Log{source: then, prefix: l.prefix, From: revision, To: revision, ticks: &past.TickLog{}, newer: map[string]bool{}}
+// CompareOlder is [compareStates] for a state before those of l. It leaves out the objects that l has, and those that l has left out.
+func (l *deletionLog) CompareOlder(ctx context.Context, then, now past.Source, revision int64) (*deletionLog, error) {
+	older := &deletionLog{source: then, prefix: l.prefix, From: revision, To: revision, ticks: &past.TickLog{}, newer: map[string]bool{}}
 	maps.Copy(older.newer, l.newer)
 	for _, d := range l.deletions {
 		older.newer[d.key] = true
@@ -145,13 +143,13 @@ func (l *Log) CompareOlder(ctx context.Context, then, now past.Source, revision 
 	return older, older.understand(ctx, now, true)
 }
 
-func (l *Log) parse(key string) (registry.Object, bool) {
+func (l *deletionLog) parse(key string) (registry.Object, bool) {
 	return registry.ParseKey([]byte("/registry/" + strings.TrimPrefix(key, l.prefix)))
 }
 
 func transient(o registry.Object) bool { return o.Group == "" && IsTransient(o.Resource) }
 
-func (l *Log) all() past.Span {
+func (l *deletionLog) all() past.Span {
 	return past.Span{From: l.prefix, End: strings.TrimSuffix(l.prefix, "/") + "0"} // the character after the slash
 }
 
@@ -164,7 +162,7 @@ type event struct {
 }
 
 // readHistory finds the deletions after From, and reads the objects as they were before.
-func (l *Log) readHistory(ctx context.Context) (err error) {
+func (l *deletionLog) readHistory(ctx context.Context) (err error) {
 	if l.ticks, l.Now, err = past.FollowTicks(ctx, l.source, l.prefix, l.From); err != nil {
 		return err
 	}
@@ -184,7 +182,7 @@ func (l *Log) readHistory(ctx context.Context) (err error) {
 	return l.readValues(ctx, l.deletions, func(d *deletion) int64 { return d.began - 1 })
 }
 
-func (l *Log) readPart(ctx context.Context, from, to int64) (events []event, err error) {
+func (l *deletionLog) readPart(ctx context.Context, from, to int64) (events []event, err error) {
 	for change, err := range l.source.Changes(ctx, l.prefix, from, to) {
 		if err != nil {
 			return nil, err
@@ -205,7 +203,7 @@ func (l *Log) readPart(ctx context.Context, from, to int64) (events []event, err
 }
 
 // follow turns events into deletions. Those of each key are in order.
-func (l *Log) follow(parts [][]event) {
+func (l *deletionLog) follow(parts [][]event) {
 	type life struct {
 		writes []int64
 		born   bool
@@ -247,7 +245,7 @@ func (l *Log) follow(parts [][]event) {
 
 // readValues reads objects, each at its own revision. One that didn't exist then was created while its namespace or its
 // owner was being deleted.
-func (l *Log) readValues(ctx context.Context, deletions []*deletion, revision func(*deletion) int64) error {
+func (l *deletionLog) readValues(ctx context.Context, deletions []*deletion, revision func(*deletion) int64) error {
 	deletions = slices.DeleteFunc(slices.Clone(deletions), func(d *deletion) bool { return transient(d.Object) })
 	for chunk := range slices.Chunk(deletions, 500) {
 		wanted := make([]past.Version, len(chunk))
@@ -269,7 +267,7 @@ func (l *Log) readValues(ctx context.Context, deletions []*deletion, revision fu
 	return nil
 }
 
-func (l *Log) keep(d *deletion, kv past.KeyValue) error {
+func (l *deletionLog) keep(d *deletion, kv past.KeyValue) error {
 	if l.bytes += len(kv.Value) - len(d.value.Value); l.bytes > accidentMaxBytes {
 		return ErrTooMuch
 	}
@@ -284,7 +282,7 @@ func (l *Log) keep(d *deletion, kv past.KeyValue) error {
 }
 
 // compare adds what the source has at its end, and the running etcd hasn't or is deleting.
-func (l *Log) compare(ctx context.Context, now past.Source) (err error) {
+func (l *deletionLog) compare(ctx context.Context, now past.Source) (err error) {
 	if _, l.seen, err = now.Bounds(ctx); err != nil {
 		return err
 	}
@@ -312,4 +310,4 @@ func (l *Log) compare(ctx context.Context, now past.Source) (err error) {
 }
 
 // TimeOf returns the time of a revision, to within a few seconds. It is zero if no Lease shows the time.
-func (l *Log) TimeOf(revision int64) time.Time { return l.ticks.TimeOf(revision) }
+func (l *deletionLog) TimeOf(revision int64) time.Time { return l.ticks.TimeOf(revision) }

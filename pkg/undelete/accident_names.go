@@ -24,8 +24,8 @@ type Name struct {
 	hook bool // of Helm: it may never have existed, or have been cleaned up
 }
 
-// NameOf returns the name of an object in a manifest. hook is true for a hook of Helm.
-func NameOf(kind schema.GroupKind, namespace, name string, hook bool) Name {
+// nameInManifest returns the name of an object in a manifest. hook is true for a hook of Helm.
+func nameInManifest(kind schema.GroupKind, namespace, name string, hook bool) Name {
 	resource := schema.GroupResource{Group: kind.Group, Resource: strings.ToLower(kind.Kind)}
 	return Name{Type: resource, Namespace: namespace, Name: name, hook: hook}
 }
@@ -53,7 +53,7 @@ func (d *deletion) has(n Name) bool {
 }
 
 // Nearest returns up to three missing objects whose names are most like a name, of any type and in any namespace.
-func (l *Log) Nearest(name string) (near []registry.Object) {
+func (l *deletionLog) Nearest(name string) (near []registry.Object) {
 	distances := map[registry.Object]int{}
 	for _, d := range l.deletions {
 		if _, known := distances[d.Object]; known || d.now == back || d.now == replaced || d.isRebuilt() {

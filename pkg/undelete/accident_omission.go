@@ -12,8 +12,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// Omission is a missing object that a plan lacks, although the user probably wants it. It comes back if it is named.
-type Omission struct {
+// omission is a missing object that a plan lacks, although the user probably wants it. It comes back if it is named.
+type omission struct {
 	Left
 	// Revision is the one at which its deletion began, or that of the object which it followed.
 	Revision int64
@@ -21,12 +21,12 @@ type Omission struct {
 	values []past.KeyValue // its own, and those of all that followed from it; nil unless it was deleted just before the target
 }
 
-func (d *deletion) omit(reason string) Omission {
-	return Omission{Left{Object: Object{Object: d.Object, Kind: d.object().Kind}, Reason: reason}, d.root().began, nil}
+func (d *deletion) omit(reason string) omission {
+	return omission{Left{Object: Object{Object: d.Object, Kind: d.object().Kind}, Reason: reason}, d.root().began, nil}
 }
 
-// AddDeletions adds omissions to what stays deleted, and returns those that the plan did not deal with already.
-func AddDeletions(plan *Plan, omissions []Omission) (added []Omission) {
+// addOmissions adds omissions to what stays deleted, and returns those that the plan did not deal with already.
+func addOmissions(plan *Plan, omissions []omission) (added []omission) {
 	known := map[registry.Object]bool{}
 	for _, o := range plan.Objects {
 		known[o.Object] = true
@@ -47,8 +47,8 @@ func AddDeletions(plan *Plan, omissions []Omission) (added []Omission) {
 	return added
 }
 
-// EarlierDeletions returns those of the omissions that were deleted just before the target, for [Plan.With].
-func EarlierDeletions(prefix string, omissions []Omission) (objects []Object, kept Kept) {
+// earlierDeletions returns those of the omissions that were deleted just before the target, for [Plan.replanWith].
+func earlierDeletions(prefix string, omissions []omission) (objects []Object, kept keptObjects) {
 	var chosen []registry.Object
 	for _, o := range omissions {
 		if o.values != nil {
@@ -62,9 +62,9 @@ func EarlierDeletions(prefix string, omissions []Omission) (objects []Object, ke
 // farthest is how many revisions before a deletion are searched for the start of its accident.
 const farthest = 16 * partRevisions
 
-// Before returns the missing objects that belong to a plan's target, and were deleted just before it: those of "helm
+// deletedBefore returns the missing objects that belong to a plan's target, and were deleted just before it: those of "helm
 // uninstall", if "kubectl delete namespace" follows. then is the plan's source, and now the running etcd.
-func Before(ctx context.Context, then, now past.Source, plan *Plan) ([]Omission, error) {
+func deletedBefore(ctx context.Context, then, now past.Source, plan *Plan) ([]omission, error) {
 	floor, head, err := then.Bounds(ctx)
 	if err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func Before(ctx context.Context, then, now past.Source, plan *Plan) ([]Omission,
 	}
 	to := min(cmp.Or(plan.Revision, head), head)
 	for reach := int64(partRevisions); to > floor; reach *= 4 {
-		l := &Log{source: then, prefix: plan.Target.Prefix(), From: max(floor, to-reach), To: to, seen: seen}
+		l := &deletionLog{source: then, prefix: plan.Target.Prefix(), From: max(floor, to-reach), To: to, seen: seen}
 		if plan.Revision == 0 { // each object has its own deletion
 			l.From = floor
 		}
@@ -96,8 +96,8 @@ func Before(ctx context.Context, then, now past.Source, plan *Plan) ([]Omission,
 	return nil, nil
 }
 
-// before is [Before] for a log. If that ends before the target's deletion, next is its last revision, and otherwise 0.
-func (l *Log) before(plan *Plan, next int64) (found []Omission) {
+// before is [deletedBefore] for a log. If that ends before the target's deletion, next is its last revision, and otherwise 0.
+func (l *deletionLog) before(plan *Plan, next int64) (found []omission) {
 	owners := map[types.UID]bool{}
 	for _, o := range plan.Objects {
 		owners[o.UID] = plan.Target.Is(o.Object)
@@ -145,25 +145,25 @@ func (d *deletion) belongsTo(target Target, owners map[types.UID]bool) string {
 }
 
 // Omissions returns the missing objects that belong to the choice, and that a plan for it may lack.
-func (c *Choice) Omissions(plan *Plan) []Omission {
+func (c *logChoice) Omissions(plan *Plan) []omission {
 	if !c.named {
 		return c.omitted
 	}
 	return slices.Concat(c.omitted, c.log.before(plan, 0))
 }
 
-func (c *Choice) omit(why string, about []*deletion) {
+func (c *logChoice) omit(why string, about []*deletion) {
 	for _, d := range about {
 		switch {
 		case !d.beganEarlier():
 			c.omitted = append(c.omitted, d.omit(why))
 		case d.now == going: // a period doesn't bring these back
-			c.Leave(d.Object, ReasonStuck)
+			c.Leave(d.Object, reasonStuck)
 		default:
-			c.Leave(d.Object, ReasonTooLate)
+			c.Leave(d.Object, reasonTooLate)
 		}
 	}
 }
 
 // RevisionOf returns the revision to which a chosen object would go back, or 0.
-func (c *Choice) RevisionOf(o registry.Object) int64 { return c.revisions[o] }
+func (c *logChoice) RevisionOf(o registry.Object) int64 { return c.revisions[o] }

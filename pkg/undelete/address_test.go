@@ -1,4 +1,4 @@
-package undelete_test
+package undelete
 
 import (
 	"fmt"
@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // Before Kubernetes 1.33, an address is taken if its bit is set. Bit 0 belongs to the Service "kubernetes".
@@ -28,10 +27,10 @@ func TestAddressStaysTaken(t *testing.T) {
 			c := newCluster(t)
 			c.putValue("ranges/serviceips", `{"kind": "RangeAllocation", "apiVersion": "v1", "range": "10.96.0.0/12", "data": "AQ=="}`)
 			c.putValue("ranges/secondaryserviceips", `{"kind": "RangeAllocation", "apiVersion": "v1", "range": "fd00::/108", "data": "AQ=="}`)
-			c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-			c.put("services/specs/shop/web", &corev1.Service{ObjectMeta: meta("shop", "web"), Spec: corev1.ServiceSpec{ClusterIPs: test.ips}})
+			c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+			c.put("services/specs/shop/web", &corev1.Service{ObjectMeta: metaOf("shop", "web"), Spec: corev1.ServiceSpec{ClusterIPs: test.ips}})
 			c.delete("services/specs/shop/web")
-			c.run(c.plan(undelete.NewTarget("/registry", "", registry.Object{Resource: "services", Namespace: "shop", Name: "web"})))
+			c.run(c.plan(NewTarget("/registry", "", registry.Object{Resource: "services", Namespace: "shop", Name: "web"})))
 			for key, want := range map[string]string{"ranges/serviceips": test.primary, "ranges/secondaryserviceips": test.secondary} {
 				if got := fmt.Sprint(setBits(t, c.now()[key])); got != want {
 					t.Errorf("%s has the bits %s, want %s", key, got, want)

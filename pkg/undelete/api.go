@@ -20,8 +20,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// FieldManager is the field manager of the objects that we create or change through the API server.
-const FieldManager = "kubectl-etcd"
+// fieldManager is the field manager of the objects that we create or change through the API server.
+const fieldManager = "kubectl-etcd"
 
 const hadFinished = "it had finished, and would run again"
 
@@ -32,10 +32,10 @@ type API struct {
 	Servers Servers // all API servers that Client may reach
 }
 
-// Create creates copies of objects, with new UIDs. Owners must come before their dependents. The owner
-// references of the copies refer to the new owners. If an object can't be created, Create continues with the others. It
+// createCopies creates copies of objects, with new UIDs. Owners must come before their dependents. The owner
+// references of the copies refer to the new owners. If an object can't be created, it continues with the others. It
 // stops only if the API server doesn't answer.
-func (a API) Create(ctx context.Context, objects []Object) (Outcome, error) {
+func (a API) createCopies(ctx context.Context, objects []Object) (Outcome, error) {
 	began := time.Now()
 	var done Outcome
 	uids := map[types.UID]types.UID{}
@@ -93,7 +93,7 @@ func (a API) create(ctx context.Context, o Object, uids map[types.UID]types.UID)
 		if made, err = client.Get(ctx, object.GetName(), metav1.GetOptions{}); err != nil {
 			return "", err
 		}
-		if !slices.ContainsFunc(made.GetManagedFields(), func(f metav1.ManagedFieldsEntry) bool { return f.Manager == FieldManager }) {
+		if !slices.ContainsFunc(made.GetManagedFields(), func(f metav1.ManagedFieldsEntry) bool { return f.Manager == fieldManager }) {
 			reason = existsAgain
 		}
 	case err != nil:
@@ -101,7 +101,7 @@ func (a API) create(ctx context.Context, o Object, uids map[types.UID]types.UID)
 	}
 	uids[o.UID] = made.GetUID()
 	if o.Resource == crds {
-		err = a.Servers.Serve(ctx, []Object{o})
+		err = a.Servers.awaitServing(ctx, []Object{o})
 		a.Mapper.Reset()
 	}
 	return reason, err
@@ -109,7 +109,7 @@ func (a API) create(ctx context.Context, o Object, uids map[types.UID]types.UID)
 
 // createCopy creates an object anew. A Service keeps its addresses and ports, unless the API server refuses one of them.
 func createCopy(ctx context.Context, client dynamic.ResourceInterface, old *unstructured.Unstructured) (*unstructured.Unstructured, error) {
-	object, options := old.DeepCopy(), metav1.CreateOptions{FieldManager: FieldManager}
+	object, options := old.DeepCopy(), metav1.CreateOptions{FieldManager: fieldManager}
 	clean(object)
 	if object.GetAPIVersion() == "v1" && object.GetKind() == "Service" {
 		same := object.DeepCopy()
@@ -180,7 +180,7 @@ func (a API) release(ctx context.Context, claim *unstructured.Unstructured) erro
 	}
 	unstructured.RemoveNestedField(volume.Object, "spec", "claimRef", "uid")
 	unstructured.RemoveNestedField(volume.Object, "spec", "claimRef", "resourceVersion")
-	if _, err := volumes.Update(ctx, volume, metav1.UpdateOptions{FieldManager: FieldManager}); err != nil {
+	if _, err := volumes.Update(ctx, volume, metav1.UpdateOptions{FieldManager: fieldManager}); err != nil {
 		return fmt.Errorf("release its volume %s: %w", name, err)
 	}
 	return nil

@@ -1,4 +1,4 @@
-package undelete_test
+package undelete
 
 import (
 	"encoding/json"
@@ -23,7 +23,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // served has the types of an API server.
@@ -34,9 +33,9 @@ func (served) Reset() {}
 // A webhook without a server behind it refuses some objects, and the others are created.
 func TestCreateRefused(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("configmaps/shop/a", &corev1.ConfigMap{ObjectMeta: meta("shop", "a")})
-	c.put("secrets/shop/b", &corev1.Secret{ObjectMeta: meta("shop", "b")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("configmaps/shop/a", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "a")})
+	c.put("secrets/shop/b", &corev1.Secret{ObjectMeta: metaOf("shop", "b")})
 	c.deleteShop(map[string]bool{"configmaps/shop/a": true, "secrets/shop/b": true})
 	mapper := apimeta.NewDefaultRESTMapper(nil)
 	mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}, apimeta.RESTScopeRoot)
@@ -46,7 +45,7 @@ func TestCreateRefused(t *testing.T) {
 	client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) {
 		return true, nil, apierrors.NewInternalError(errors.New("failed calling webhook"))
 	})
-	done, err := undelete.API{Client: client, Mapper: served{mapper}}.Create(t.Context(), c.plan(shop).Objects)
+	done, err := API{Client: client, Mapper: served{mapper}}.createCopies(t.Context(), c.plan(shop).Objects)
 	if err != nil || done.Written != 2 || len(done.Conflict) != 1 || !strings.Contains(done.Conflict[0].Reason, "failed calling webhook") {
 		t.Errorf("got %+v, %v", done, err)
 	}
@@ -55,9 +54,9 @@ func TestCreateRefused(t *testing.T) {
 // A dry run tries the objects whose namespace exists, and reports those that are refused.
 func TestRehearse(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("configmaps/shop/a", &corev1.ConfigMap{ObjectMeta: meta("shop", "a")})
-	c.put("secrets/shop/b", &corev1.Secret{ObjectMeta: meta("shop", "b")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("configmaps/shop/a", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "a")})
+	c.put("secrets/shop/b", &corev1.Secret{ObjectMeta: metaOf("shop", "b")})
 	c.deleteShop(map[string]bool{"configmaps/shop/a": true, "secrets/shop/b": true})
 	mapper := apimeta.NewDefaultRESTMapper(nil)
 	mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}, apimeta.RESTScopeRoot)
@@ -67,16 +66,16 @@ func TestRehearse(t *testing.T) {
 	client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) {
 		return true, nil, apierrors.NewInternalError(errors.New("failed calling webhook"))
 	})
-	api := undelete.API{Client: client, Mapper: served{mapper}}
+	api := API{Client: client, Mapper: served{mapper}}
 
 	plan := c.plan(shop)
-	refused, err := api.Rehearse(t.Context(), plan)
+	refused, err := api.rehearsePlan(t.Context(), plan)
 	if err != nil || len(refused) != 0 || len(plan.Notes) != 1 || len(plan.Notes[0].Objects) != 2 {
 		t.Errorf("without the namespace: %+v, %+v, %v", refused, plan.Notes, err)
 	}
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
 	plan = c.plan(shop)
-	refused, err = api.Rehearse(t.Context(), plan)
+	refused, err = api.rehearsePlan(t.Context(), plan)
 	if err != nil || len(refused) != 1 || refused[0].Name != "a" || len(plan.Notes) != 1 || !strings.Contains(plan.Notes[0].Text, "failed calling webhook") {
 		t.Errorf("with the namespace: %+v, %+v, %v", refused, plan.Notes, err)
 	}
@@ -93,10 +92,10 @@ func TestOwns(t *testing.T) {
 	system := func(uid types.UID) *corev1.Namespace {
 		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system", UID: uid}}
 	}
-	api := undelete.API{Client: fake.NewSimpleDynamicClient(scheme.Scheme, system("ours"))}
-	for uid, want := range map[types.UID]error{"ours": nil, "theirs": undelete.ErrOtherCluster} {
+	api := API{Client: fake.NewSimpleDynamicClient(scheme.Scheme, system("ours"))}
+	for uid, want := range map[types.UID]error{"ours": nil, "theirs": ErrOtherCluster} {
 		c.put("namespaces/kube-system", system(uid))
-		if err := api.Owns(t.Context(), past.Live{Client: c.client}, shop, 0); !errors.Is(err, want) {
+		if err := api.checkSource(t.Context(), past.Live{Client: c.client}, shop, 0); !errors.Is(err, want) {
 			t.Errorf("%s: %v", uid, err)
 		}
 	}
@@ -120,7 +119,7 @@ func (l late) Reset() { l.again() }
 // Custom resources are written when every API server serves them: their definition first, even if it has an owner.
 func TestServed(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/a", &corev1.Namespace{ObjectMeta: meta("", "a")})
+	c.put("namespaces/a", &corev1.Namespace{ObjectMeta: metaOf("", "a")})
 	composite := custom("apiextensions.crossplane.io/v1", "CompositeResourceDefinition", "", "widgets")
 	c.put("apiextensions.crossplane.io/compositeresourcedefinitions/widgets", composite)
 	definition := custom("apiextensions.k8s.io/v1", "CustomResourceDefinition", "", "widgets.example.com")
@@ -153,8 +152,8 @@ func TestServed(t *testing.T) {
 			types.Add(schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Widget"}, apimeta.RESTScopeNamespace)
 		}
 	}}
-	plan := c.plan(undelete.NewTarget("/registry", "apiextensions.crossplane.io", registry.Object{Resource: "compositeresourcedefinitions", Name: "widgets"}))
-	done, err := plan.Run(t.Context(), past.Live{Client: c.client}, undelete.Servers{"a": anything{}, "b": slow})
+	plan := c.plan(NewTarget("/registry", "apiextensions.crossplane.io", registry.Object{Resource: "compositeresourcedefinitions", Name: "widgets"}))
+	done, err := plan.writeToEtcd(t.Context(), past.Live{Client: c.client}, Servers{"a": anything{}, "b": slow})
 	if err != nil || done.Written != 3 || asked != 3 {
 		t.Errorf("asked %d times: %+v, %v", asked, done, err)
 	}
@@ -164,15 +163,15 @@ func TestServed(t *testing.T) {
 // not keep the others from coming back.
 func TestCreateAnew(t *testing.T) {
 	c := newCluster(t)
-	claim := &corev1.PersistentVolumeClaim{ObjectMeta: meta("shop", "data"), Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "disk"}}
+	claim := &corev1.PersistentVolumeClaim{ObjectMeta: metaOf("shop", "data"), Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "disk"}}
 	claim.Annotations = map[string]string{"pv.kubernetes.io/bind-completed": "yes", "pv.kubernetes.io/bound-by-controller": "yes", "mine": "yes"}
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
 	definition := custom("apiextensions.k8s.io/v1", "CustomResourceDefinition", "", "widgets.example.com")
 	definition.Object["status"] = map[string]any{"storedVersions": []any{"v1"}}
 	c.put("apiextensions.k8s.io/customresourcedefinitions/widgets.example.com", definition)
 	c.put("example.com/widgets/shop/w", custom("example.com/v1", "Widget", "shop", "w"))
 	c.put("persistentvolumeclaims/shop/data", claim)
-	volume := &corev1.PersistentVolume{ObjectMeta: meta("", "disk")}
+	volume := &corev1.PersistentVolume{ObjectMeta: metaOf("", "disk")}
 	volume.Spec.ClaimRef = &corev1.ObjectReference{Namespace: "shop", Name: "data", UID: "persistentvolumeclaims/shop/data"}
 	c.put("persistentvolumes/disk", volume)
 	c.deleteShop(map[string]bool{"persistentvolumeclaims/shop/data": true, "example.com/widgets/shop/w": true})
@@ -182,7 +181,7 @@ func TestCreateAnew(t *testing.T) {
 		mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: kind}, scope)
 	}
 	client := fake.NewSimpleDynamicClient(scheme.Scheme, volume)
-	done, err := undelete.API{Client: client, Mapper: served{mapper}}.Create(t.Context(), c.plan(shop).Objects)
+	done, err := API{Client: client, Mapper: served{mapper}}.createCopies(t.Context(), c.plan(shop).Objects)
 	if err != nil || done.Written != 2 || len(done.Conflict) != 1 || done.Conflict[0].Kind != "Widget" {
 		t.Fatalf("got %+v, %v", done, err)
 	}
@@ -205,18 +204,22 @@ func TestCreateAnew(t *testing.T) {
 // Fields that an API server or a controller set on the original object are not copied.
 func TestCreatedClean(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
 	labels := map[string]string{"app": "web", "controller-uid": "old", "batch.kubernetes.io/controller-uid": "old"}
-	job := &batchv1.Job{ObjectMeta: meta("shop", "runs"), Spec: batchv1.JobSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}}}
+	job := &batchv1.Job{ObjectMeta: metaOf("shop", "runs"), Spec: batchv1.JobSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}}}
 	job.Labels, job.Spec.Template.Labels = labels, labels
 	c.put("jobs/shop/runs", job)
-	c.put("jobs/shop/done", &batchv1.Job{ObjectMeta: meta("shop", "done"), Status: batchv1.JobStatus{Conditions: []batchv1.JobCondition{{Type: batchv1.JobComplete, Status: corev1.ConditionTrue}}}})
-	c.put("services/specs/shop/web", &corev1.Service{ObjectMeta: meta("shop", "web"), Spec: corev1.ServiceSpec{
+	c.put("jobs/shop/done", &batchv1.Job{
+		ObjectMeta: metaOf("shop", "done"),
+		Status: batchv1.JobStatus{Conditions: []batchv1.JobCondition{{Type: batchv1.JobComplete,
+			Status: corev1.ConditionTrue}}},
+	})
+	c.put("services/specs/shop/web", &corev1.Service{ObjectMeta: metaOf("shop", "web"), Spec: corev1.ServiceSpec{
 		ClusterIP: "10.96.0.7", ClusterIPs: []string{"10.96.0.7"}, HealthCheckNodePort: 30081, Ports: []corev1.ServicePort{{Port: 80, NodePort: 30080}},
 	}})
-	token := &corev1.Secret{ObjectMeta: meta("shop", "token"), Type: corev1.SecretTypeServiceAccountToken, Data: map[string][]byte{"token": []byte("old")}}
+	token := &corev1.Secret{ObjectMeta: metaOf("shop", "token"), Type: corev1.SecretTypeServiceAccountToken, Data: map[string][]byte{"token": []byte("old")}}
 	token.Annotations = map[string]string{corev1.ServiceAccountNameKey: "robot", corev1.ServiceAccountUIDKey: "serviceaccounts/shop/robot"}
-	c.put("serviceaccounts/shop/robot", &corev1.ServiceAccount{ObjectMeta: meta("shop", "robot")})
+	c.put("serviceaccounts/shop/robot", &corev1.ServiceAccount{ObjectMeta: metaOf("shop", "robot")})
 	c.put("secrets/shop/token", token)
 	c.deleteShop(map[string]bool{"jobs/shop/runs": true, "jobs/shop/done": true, "services/specs/shop/web": true, "serviceaccounts/shop/robot": true, "secrets/shop/token": true})
 
@@ -236,7 +239,7 @@ func TestCreatedClean(t *testing.T) {
 		refused = string(text)
 		return true, nil, errors.Join(err, apierrors.NewInvalid(schema.GroupKind{Kind: "Service"}, "web", nil))
 	})
-	done, err := undelete.API{Client: client, Mapper: served{mapper}}.Create(t.Context(), c.plan(shop).Objects)
+	done, err := API{Client: client, Mapper: served{mapper}}.createCopies(t.Context(), c.plan(shop).Objects)
 	if !strings.Contains(refused, "10.96.0.7") || !strings.Contains(refused, "30080") {
 		t.Errorf("the Service doesn't ask for its address and its port: %s", refused)
 	}
@@ -267,14 +270,14 @@ func TestCreatedClean(t *testing.T) {
 // An object that someone else has created meanwhile doesn't count as written. One from an earlier try does.
 func TestCreateExisting(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
 	c.deleteShop(nil)
 	mapper := apimeta.NewDefaultRESTMapper(nil)
 	mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}, apimeta.RESTScopeRoot)
-	for manager, written := range map[string]int{"helm": 0, undelete.FieldManager: 1} {
+	for manager, written := range map[string]int{"helm": 0, fieldManager: 1} {
 		existing := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", ManagedFields: []metav1.ManagedFieldsEntry{{Manager: manager}}}}
-		api := undelete.API{Client: fake.NewSimpleDynamicClient(scheme.Scheme, existing), Mapper: served{mapper}}
-		if done, err := api.Create(t.Context(), c.plan(shop).Objects); err != nil || done.Written != written || len(done.Conflict) != 1-written {
+		api := API{Client: fake.NewSimpleDynamicClient(scheme.Scheme, existing), Mapper: served{mapper}}
+		if done, err := api.createCopies(t.Context(), c.plan(shop).Objects); err != nil || done.Written != written || len(done.Conflict) != 1-written {
 			t.Errorf("created by %s: %+v, %v", manager, done, err)
 		}
 	}

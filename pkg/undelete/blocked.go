@@ -24,8 +24,8 @@ type Blocker struct {
 }
 
 // blockers returns what the deletion waits for, except for what Kubernetes ends by itself. A Pod is never one: without its
-// kubelet's word, it may still be running. Of those others, it remembers one for [Waited.howToEnd].
-func (w *Waited) blockers(ctx context.Context, live past.Source, going []past.KeyValue) (found []Blocker, err error) {
+// kubelet's word, it may still be running. Of those others, it remembers one for [heldDeletion.howToEnd].
+func (w *heldDeletion) blockers(ctx context.Context, live past.Source, going []past.KeyValue) (found []Blocker, err error) {
 	discovery := slices.ContainsFunc(going, func(kv past.KeyValue) bool {
 		return hasCondition(kv.Value, "NamespaceDeletionDiscoveryFailure", "True")
 	})
@@ -52,9 +52,10 @@ func (w *Waited) blockers(ctx context.Context, live past.Source, going []past.Ke
 			continue
 		}
 		filled[namespaceOf(o)], filled[definitionOf(o)] = true, true
+		hasPod := w.other != nil && w.other.Resource == "pods" // claims wait for Pods
 		if finalizers := operatorsOnly(kv.Value); finalizers != nil && (o.Resource != "pods" || o.Group != "") {
 			found = append(found, Blocker{o, finalizers, kv})
-		} else if deletedAt(&kv) != nil && !(Object{Object: o}).HoldsOthers() && (w.other == nil || w.other.Resource != "pods") { // claims wait for Pods
+		} else if deletedAt(&kv) != nil && !(Object{Object: o}).holdsOthers() && !hasPod {
 			w.other = &Blocker{o, finalizers, kv}
 		}
 	}
@@ -88,7 +89,7 @@ func hasCondition(value []byte, kind, status string) bool {
 }
 
 // describe says why one of the target's objects is still there.
-func (w *Waited) describe(kv past.KeyValue) string {
+func (w *heldDeletion) describe(kv past.KeyValue) string {
 	if object, _ := w.target.parse(kv.Key); w.target.several() {
 		return object.String() + ": " + blocking(kv.Value)
 	}
@@ -96,9 +97,9 @@ func (w *Waited) describe(kv past.KeyValue) string {
 }
 
 // unblock removes blockers, if that loses nothing and the user agrees.
-func (w *Waited) unblock(ctx context.Context, s past.Source, o *Wait, blockers []Blocker) (removed bool, err error) {
+func (w *heldDeletion) unblock(ctx context.Context, s past.Source, o *waitOptions, blockers []Blocker) (removed bool, err error) {
 	var harm string
-	err = Retry(ctx, o.Say, func() (err error) {
+	err = retry(ctx, o.Say, func() (err error) {
 		harm, err = w.harm(ctx, s, o.Preview, blockers)
 		return err
 	})
@@ -119,7 +120,7 @@ func (w *Waited) unblock(ctx context.Context, s past.Source, o *Wait, blockers [
 		if b.Finalizers == nil && !slices.Contains(w.Removed, b.Object) {
 			w.Removed = append(w.Removed, b.Object)
 		}
-		if err := Retry(ctx, o.Say, func() error { return o.Remove(ctx, b.now) }); err != nil {
+		if err := retry(ctx, o.Say, func() error { return o.Remove(ctx, b.now) }); err != nil {
 			return false, err
 		}
 	}
@@ -127,7 +128,7 @@ func (w *Waited) unblock(ctx context.Context, s past.Source, o *Wait, blockers [
 }
 
 // howToEnd returns the command that removes the first blocker, after a semicolon.
-func (w *Waited) howToEnd(blockers []Blocker) string {
+func (w *heldDeletion) howToEnd(blockers []Blocker) string {
 	if len(blockers) == 0 && w.other == nil {
 		return ""
 	}

@@ -1,4 +1,4 @@
-package undelete_test
+package undelete
 
 import (
 	"context"
@@ -13,10 +13,9 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-var widgets = undelete.NewTarget("/registry", "apiextensions.k8s.io", registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"})
+var widgets = NewTarget("/registry", "apiextensions.k8s.io", registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"})
 
 const (
 	widgetsPath = "apiextensions.k8s.io/customresourcedefinitions/widgets.example.com"
@@ -26,9 +25,11 @@ const (
 // deletingWidgets begins the deletion of a definition. Its object has a finalizer, and owns a claim.
 func (c *cluster) deletingWidgets() {
 	c.Helper()
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("persistentvolumeclaims/shop/data", &corev1.PersistentVolumeClaim{ObjectMeta: meta("shop", "data", metav1.OwnerReference{APIVersion: "example.com/v1", UID: "one"})})
-	c.put("configmaps/shop/other", &corev1.ConfigMap{ObjectMeta: meta("shop", "other")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("persistentvolumeclaims/shop/data", &corev1.PersistentVolumeClaim{
+		ObjectMeta: metaOf("shop", "data", metav1.OwnerReference{APIVersion: "example.com/v1", UID: "one"}),
+	})
+	c.put("configmaps/shop/other", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "other")})
 	const (
 		definition = `{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition","metadata":{"name":"widgets.example.com","uid":"crd"%s},"status":{"storedVersions":["v1"]}}`
 		widget     = `{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"one","namespace":"shop","uid":"one","finalizers":["example.com/cleanup"]%s}}`
@@ -42,11 +43,11 @@ func (c *cluster) deletingWidgets() {
 func TestPlanAheadOfADeletion(t *testing.T) {
 	c := newCluster(t)
 	c.deletingWidgets()
-	ahead, err := undelete.Ahead(t.Context(), past.Live{Client: c.client}, widgets, 0)
+	ahead, err := awaitAhead(t.Context(), past.Live{Client: c.client}, widgets, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, err := undelete.PlanFrom(t.Context(), ahead, widgets, ahead.Revision)
+	plan, err := c.planAfter(ahead, widgets)
 	if err != nil || !slices.Equal(names(plan.Objects), []string{"widgets.example.com", "one", "data"}) {
 		t.Errorf("%+v, %v", plan, err)
 	}
@@ -55,17 +56,17 @@ func TestPlanAheadOfADeletion(t *testing.T) {
 // Nothing is removed while that would destroy a disk. Afterwards, what the object owned comes back too.
 func TestFinalizerWithoutItsOperator(t *testing.T) {
 	c := newCluster(t)
-	volume := &corev1.PersistentVolume{ObjectMeta: meta("", "disk"), Spec: corev1.PersistentVolumeSpec{
+	volume := &corev1.PersistentVolume{ObjectMeta: metaOf("", "disk"), Spec: corev1.PersistentVolumeSpec{
 		PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimDelete, ClaimRef: &corev1.ObjectReference{Namespace: "shop", Name: "data"},
 	}}
 	c.put("persistentvolumes/disk", volume)
 	c.deletingWidgets()
 	live := past.Live{Client: c.client}
 	var steps []string
-	waited, err := undelete.Await(c.Context(), live, widgets, undelete.Wait{
+	waited, err := awaitDeletion(c.Context(), live, widgets, waitOptions{
 		Agree: func() error { return nil }, Remove: live.Remove,
 		Unprotected: func(volumes []string) { steps = append(steps, volumes...) },
-		Blocked: func(blockers []undelete.Blocker) bool {
+		Blocked: func(blockers []Blocker) bool {
 			steps = append(steps, fmt.Sprint(len(blockers), blockers[0].Finalizers))
 			return true
 		},
@@ -83,7 +84,7 @@ func TestFinalizerWithoutItsOperator(t *testing.T) {
 	if err != nil || !slices.Equal(steps, []string{"disk", "retained", "1 [example.com/cleanup]"}) {
 		t.Fatalf("%q, %v", steps, err)
 	}
-	plan, err := undelete.PlanFrom(t.Context(), waited, waited.Target(), waited.Revision)
+	plan, err := c.planAfter(waited, widgets)
 	if err != nil || !slices.Equal(names(plan.Objects), []string{"widgets.example.com", "one", "data"}) {
 		t.Errorf("%+v, %v", plan, err)
 	}
@@ -93,14 +94,14 @@ func TestForegroundDeletionThatWaitsForAnObjectElsewhere(t *testing.T) {
 	c := newCluster(t)
 	const role = `{"apiVersion":"rbac.authorization.k8s.io/v1","kind":"ClusterRole","metadata":{"name":"a","uid":"a",` +
 		`"ownerReferences":[{"uid":"namespaces/shop"}],"finalizers":["example.com/cleanup"]%s}}`
-	namespace := &corev1.Namespace{ObjectMeta: meta("", "shop")}
+	namespace := &corev1.Namespace{ObjectMeta: metaOf("", "shop")}
 	c.put("namespaces/shop", namespace)
 	c.putValue("clusterroles/a", fmt.Sprintf(role, ""))
 	namespace.DeletionTimestamp, namespace.Finalizers = new(metav1.Now()), []string{metav1.FinalizerDeleteDependents}
 	c.put("namespaces/shop", namespace)
 	c.putValue("clusterroles/a", fmt.Sprintf(role, deleting))
 	live, said := past.Live{Client: c.client}, ""
-	_, err := undelete.Await(c.Context(), live, shop, undelete.Wait{Agree: func() error { return nil }, Say: func(text string) {
+	_, err := awaitDeletion(c.Context(), live, shop, waitOptions{Agree: func() error { return nil }, Say: func(text string) {
 		if strings.HasPrefix(text, "still waiting") {
 			said = text
 			c.delete("namespaces/shop")
@@ -116,15 +117,15 @@ func TestAPIServiceThatDoesNotAnswer(t *testing.T) {
 	const service = `{"apiVersion":"apiregistration.k8s.io/v1","kind":"APIService","metadata":{"name":%q,"uid":%[1]q},"status":{"conditions":[{"type":"Available","status":%q}]}}`
 	c.putValue("apiregistration.k8s.io/apiservices/dead", fmt.Sprintf(service, "dead", "False"))
 	c.putValue("apiregistration.k8s.io/apiservices/alive", fmt.Sprintf(service, "alive", "True"))
-	namespace := &corev1.Namespace{ObjectMeta: meta("", "shop")}
+	namespace := &corev1.Namespace{ObjectMeta: metaOf("", "shop")}
 	c.put("namespaces/shop", namespace)
 	namespace.DeletionTimestamp = new(metav1.Now())
 	namespace.Status.Conditions = []corev1.NamespaceCondition{{Type: corev1.NamespaceDeletionDiscoveryFailure, Status: corev1.ConditionTrue, Message: "Discovery failed"}}
 	c.put("namespaces/shop", namespace)
 	live, said := past.Live{Client: c.client}, ""
-	waited, err := undelete.Await(c.Context(), live, shop, undelete.Wait{
+	waited, err := awaitDeletion(c.Context(), live, shop, waitOptions{
 		Agree: func() error { return nil }, Remove: live.Remove, Say: func(text string) { said += text },
-		Blocked: func([]undelete.Blocker) bool {
+		Blocked: func([]Blocker) bool {
 			c.delete("namespaces/shop")
 			return true
 		},
@@ -132,7 +133,7 @@ func TestAPIServiceThatDoesNotAnswer(t *testing.T) {
 	if err != nil || !strings.Contains(said, "kubectl delete apiservice/dead") {
 		t.Fatalf("%s, %v", said, err)
 	}
-	plan, err := undelete.PlanFrom(t.Context(), waited, waited.Target(), waited.Revision)
+	plan, err := c.planAfter(waited, shop)
 	if err != nil || !slices.Equal(names(plan.Objects), []string{"shop", "dead"}) {
 		t.Errorf("%+v, %v", plan, err)
 	}
@@ -143,12 +144,13 @@ func TestVolumeStaysProtectedUntilItsClaimIsBack(t *testing.T) {
 	c := newCluster(t)
 	c.deletingWidgets()
 	volumes := fake.NewClientset(&corev1.PersistentVolume{
-		ObjectMeta: meta("", "disk"), Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound},
+		ObjectMeta: metaOf("", "disk"), Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound},
 		Spec: corev1.PersistentVolumeSpec{PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimDelete, ClaimRef: &corev1.ObjectReference{Namespace: "shop", Name: "data"}},
 	}).CoreV1().PersistentVolumes()
 	waiting, giveUp := context.WithCancel(t.Context())
 	defer giveUp()
-	waited, err := undelete.Await(waiting, past.Live{Client: c.client}, widgets, undelete.Wait{Volumes: volumes, Agree: func() error { return nil }, Say: func(string) { giveUp() }})
+	wait := waitOptions{Volumes: volumes, Agree: func() error { return nil }, Say: func(string) { giveUp() }}
+	waited, err := awaitDeletion(waiting, past.Live{Client: c.client}, widgets, wait)
 	if waited == nil {
 		t.Fatal(err)
 	}

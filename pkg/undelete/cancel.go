@@ -165,9 +165,9 @@ func (w *world) partnerGoing(ctx context.Context, o *Object) (string, error) {
 	return partner.String() + " is being deleted too; name it in another undelete", nil
 }
 
-// Cancel cancels the deletion of the plan's objects that are [Object.Held]. [Plan.Run] does that too. Call it before
+// cancelDeletions cancels the deletion of the plan's objects that are [Object.Held]. [Plan.writeToEtcd] does that too. Call it before
 // anything that takes time, because a deletion may end meanwhile.
-func (p *Plan) Cancel(ctx context.Context, client Etcd) error {
+func (p *Plan) cancelDeletions(ctx context.Context, client Etcd) error {
 	if p.OtherCluster {
 		return ErrOtherCluster
 	}
@@ -175,7 +175,7 @@ func (p *Plan) Cancel(ctx context.Context, client Etcd) error {
 		if o.Held == "" {
 			continue
 		}
-		if err := Retry(ctx, p.Say, func() error { return o.cancel(ctx, client) }); err != nil {
+		if err := retry(ctx, p.say, func() error { return o.cancel(ctx, client) }); err != nil {
 			return err
 		}
 	}
@@ -200,7 +200,7 @@ func (o Object) cancel(ctx context.Context, client Etcd) error {
 		case !mayCancel(o.Object, now):
 			return fmt.Errorf("the deletion of %s can no longer be cancelled: %w", o, ErrTerminating)
 		}
-		value, err := UnmarkValue(now.Value)
+		value, err := unmarkValue(now.Value)
 		if err != nil {
 			return fmt.Errorf("%s: %w: %w", o, ErrTerminating, err)
 		}

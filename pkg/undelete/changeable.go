@@ -21,8 +21,8 @@ const (
 	maxTries  = 200
 )
 
-// Changeable is as much of a wanted object as the API server takes.
-type Changeable struct {
+// changeable is as much of a wanted object as the API server takes.
+type changeable struct {
 	Object  *unstructured.Unstructured
 	LeftOut []string // the paths of the fields that stay as they are now
 	Refusal error    // of the whole object; nil if the API server takes it
@@ -31,14 +31,14 @@ type Changeable struct {
 // changeablePath leads to a field through maps. A list changes as a whole.
 type changeablePath []string
 
-// ChangeableOf returns the part of wanted to which now can be changed. try updates the object in a dry run. If that fails at once for
+// changeableOf returns the part of wanted to which now can be changed. try updates the object in a dry run. If that fails at once for
 // another reason than an invalid object, nothing is left out: a webhook or a role may refuse only the dry run.
-func ChangeableOf(now, wanted *unstructured.Unstructured, try func(*unstructured.Unstructured) error) (Changeable, error) {
+func changeableOf(now, wanted *unstructured.Unstructured, try func(*unstructured.Unstructured) error) (changeable, error) {
 	refusal := try(wanted)
 	if !apierrors.IsInvalid(refusal) {
-		return Changeable{Object: wanted}, nil
+		return changeable{Object: wanted}, nil
 	}
-	part := Changeable{Object: now, Refusal: refusal}
+	part := changeable{Object: now, Refusal: refusal}
 	var refused []changeablePath
 	again := false // a field may be valid only after another one has changed
 	pending := differing(now, wanted, nil)
@@ -50,7 +50,7 @@ func ChangeableOf(now, wanted *unstructured.Unstructured, try func(*unstructured
 		case err == nil:
 			part.Object, again = changed, len(refused) > 0
 		case !apierrors.IsInvalid(err) && !apierrors.IsForbidden(err): // an admission plugin forbids some changes
-			return Changeable{}, err
+			return changeable{}, err
 		case len(below) > 0 && len(below) <= maxFields:
 			pending = append(below, pending...)
 		default:

@@ -11,9 +11,9 @@ import (
 
 const reclaimPolicy = "persistentVolumeReclaimPolicy"
 
-// KeepState gives wanted those fields of now in which Kubernetes records the present. The API server would take the old
+// keepState gives wanted those fields of now in which Kubernetes records the present. The API server would take the old
 // values, and they would do harm. It returns the paths of those that the user may miss.
-func KeepState(now, wanted *unstructured.Unstructured, replaced bool) (leftOut []string) {
+func keepState(now, wanted *unstructured.Unstructured, replaced bool) (leftOut []string) {
 	switch now.GetAPIVersion() + " " + now.GetKind() {
 	case "v1 Node":
 		keepTaints(now, wanted)

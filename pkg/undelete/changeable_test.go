@@ -38,13 +38,13 @@ func TestOf(t *testing.T) {
 		}
 		return nil
 	}
-	part, err := ChangeableOf(now, changeableObject(t, "Service", "metadata: {labels: {a: old}}, spec: {clusterIP: old, type: NodePort, port: p}"), try)
+	part, err := changeableOf(now, changeableObject(t, "Service", "metadata: {labels: {a: old}}, spec: {clusterIP: old, type: NodePort, port: p}"), try)
 	want := changeableObject(t, "Service", "metadata: {labels: {a: old}}, spec: {clusterIP: new, type: NodePort, port: p}")
 	if diff := cmp.Diff(want, part.Object); err != nil || diff != "" || !slices.Equal(part.LeftOut, []string{".spec.clusterIP"}) || part.Refusal == nil {
 		t.Errorf("%v, left out: %q\n%s", err, part.LeftOut, diff)
 	}
 	for _, answer := range []error{nil, errors.New("a webhook has side effects")} {
-		if part, err := ChangeableOf(now, want, func(*unstructured.Unstructured) error { return answer }); err != nil || part.Object != want || part.LeftOut != nil {
+		if part, err := changeableOf(now, want, func(*unstructured.Unstructured) error { return answer }); err != nil || part.Object != want || part.LeftOut != nil {
 			t.Errorf("after %v: %+v, %v", answer, part, err)
 		}
 	}
@@ -56,7 +56,7 @@ func TestOfALargeObject(t *testing.T) {
 		keys[i] = fmt.Sprintf("key%d: value", i)
 	}
 	tries := 0
-	part, err := ChangeableOf(changeableObject(t, "Secret", "data: {a: b}"), changeableObject(t, "Secret",
+	part, err := changeableOf(changeableObject(t, "Secret", "data: {a: b}"), changeableObject(t, "Secret",
 		"data: {"+strings.Join(keys, ",")+"}"), func(*unstructured.Unstructured) error {
 		tries++
 		return errInvalid
@@ -98,7 +98,7 @@ func TestKeepState(t *testing.T) {
 		},
 	} {
 		wanted := changeableObject(t, test.kind, test.then)
-		leftOut := KeepState(changeableObject(t, test.kind, test.now), wanted, true)
+		leftOut := keepState(changeableObject(t, test.kind, test.now), wanted, true)
 		if diff := cmp.Diff(changeableObject(t, test.kind, test.want), wanted); diff != "" || !slices.Equal(leftOut, test.leftOut) {
 			t.Errorf("%s: left out: %q\n%s", test.then, leftOut, diff)
 		}

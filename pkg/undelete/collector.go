@@ -94,41 +94,41 @@ const (
 	perObject = 100 * time.Millisecond
 )
 
-// Garbage is a ConfigMap whose owners don't exist, so that the garbage collector deletes it.
-type Garbage struct {
+// garbageMap is a ConfigMap whose owners don't exist, so that the garbage collector deletes it.
+type garbageMap struct {
 	client coreclient.ConfigMapInterface
 	name   string
 	end    time.Time
 }
 
-// Forget makes the garbage collector forget the owners that it found missing, by displacing them with the same number
+// forgetOwners makes the garbage collector forget the owners that it found missing, by displacing them with the same number
 // of other missing owners. The collector has forgotten them when the garbage is gone.
-func Forget(ctx context.Context, configMaps coreclient.ConfigMapsGetter) (*Garbage, error) {
+func forgetOwners(ctx context.Context, configMaps coreclient.ConfigMapsGetter) (*garbageMap, error) {
 	return litter(ctx, configMaps, remembered, patience)
 }
 
-// CatchUp returns garbage that is gone when the garbage collector has checked all objects that were waiting for it.
+// catchUpCollector returns garbage that is gone when the garbage collector has checked all objects that were waiting for it.
 // objects is how many came back: each of them may be waiting.
-func CatchUp(ctx context.Context, configMaps coreclient.ConfigMapsGetter, objects int) (*Garbage, error) {
+func catchUpCollector(ctx context.Context, configMaps coreclient.ConfigMapsGetter, objects int) (*garbageMap, error) {
 	return litter(ctx, configMaps, 1, patience+time.Duration(objects)*perObject)
 }
 
-func litter(ctx context.Context, configMaps coreclient.ConfigMapsGetter, owners int, limit time.Duration) (*Garbage, error) {
+func litter(ctx context.Context, configMaps coreclient.ConfigMapsGetter, owners int, limit time.Duration) (*garbageMap, error) {
 	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "kubectl-etcd-undelete-"}}
 	for i := range owners {
 		name := fmt.Sprintf("kubectl-etcd-no-owner-%d", i)
 		object.OwnerReferences = append(object.OwnerReferences, metav1.OwnerReference{APIVersion: "v1", Kind: "ConfigMap", Name: name, UID: types.UID(name)})
 	}
 	client := configMaps.ConfigMaps(metav1.NamespaceSystem)
-	made, err := client.Create(ctx, object, metav1.CreateOptions{FieldManager: FieldManager})
+	made, err := client.Create(ctx, object, metav1.CreateOptions{FieldManager: fieldManager})
 	if err != nil {
 		return nil, fmt.Errorf("create a ConfigMap for Kubernetes' garbage collector: %w", err)
 	}
-	return &Garbage{client: client, name: made.Name, end: time.Now().Add(limit)}, nil
+	return &garbageMap{client: client, name: made.Name, end: time.Now().Add(limit)}, nil
 }
 
 // Gone reports whether the garbage collector has deleted the ConfigMap.
-func (g *Garbage) Gone(ctx context.Context) (bool, error) {
+func (g *garbageMap) Gone(ctx context.Context) (bool, error) {
 	_, err := g.client.Get(ctx, g.name, metav1.GetOptions{})
 	if !apierrors.IsNotFound(err) && time.Now().After(g.end) {
 		return false, ErrCollector
@@ -137,6 +137,6 @@ func (g *Garbage) Gone(ctx context.Context) (bool, error) {
 }
 
 // Wait waits until the garbage collector has deleted the ConfigMap.
-func (g *Garbage) Wait(ctx context.Context) error {
+func (g *garbageMap) Wait(ctx context.Context) error {
 	return wait.PollUntilContextCancel(ctx, 500*time.Millisecond, true, g.Gone)
 }

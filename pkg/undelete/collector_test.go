@@ -1,4 +1,4 @@
-package undelete_test
+package undelete
 
 import (
 	"errors"
@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"k8s.io/client-go/kubernetes/fake"
-
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // A garbage collector that needs minutes for thousands of objects is not broken.
@@ -16,12 +14,12 @@ func TestCatchUpWithManyObjects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const objects = 10_000
 		began := time.Now()
-		garbage, err := undelete.CatchUp(t.Context(), fake.NewClientset().CoreV1(), objects)
+		garbage, err := catchUpCollector(t.Context(), fake.NewClientset().CoreV1(), objects)
 		if err != nil {
 			t.Fatal(err)
 		}
 		err = garbage.Wait(t.Context())
-		if took := time.Since(began); !errors.Is(err, undelete.ErrCollector) || took < objects/20*time.Second {
+		if took := time.Since(began); !errors.Is(err, ErrCollector) || took < objects/20*time.Second {
 			t.Errorf("after %s: %v", took, err)
 		}
 	})

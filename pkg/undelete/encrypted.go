@@ -44,21 +44,21 @@ func (w *world) leaveOwnedByEncrypted(plan *Plan) {
 	w.belong()
 	for _, o := range w.lost {
 		if w.back[o.Object] == nil && (o.stored.Now == nil || w.isGoing(o)) && w.hasEncryptedOwner(o.Namespace, o.owners()) {
-			plan.Left = append(plan.Left, Left{Object: *o, Reason: ReasonSealedOwner})
+			plan.Left = append(plan.Left, Left{Object: *o, Reason: reasonSealedOwner})
 		}
 	}
 }
 
 // hasEncryptedOwner reports whether one of the owners comes back with a UID that can't be read.
 func (w *world) hasEncryptedOwner(namespace string, owners []metav1.OwnerReference) bool {
-	return slices.ContainsFunc(OwnerNames(namespace, owners), func(name registry.Object) bool { return w.back[name] != nil && w.back[name].meta == nil })
+	return slices.ContainsFunc(ownerNames(namespace, owners), func(name registry.Object) bool { return w.back[name] != nil && w.back[name].meta == nil })
 }
 
 // identify gives an encrypted object the UID by which its dependents know it, if it had its name when they were written.
 func (w *world) identify(objects []*Object) {
 	for _, o := range objects {
 		for _, reference := range o.owners() {
-			for _, name := range OwnerNames(o.Namespace, []metav1.OwnerReference{reference}) {
+			for _, name := range ownerNames(o.Namespace, []metav1.OwnerReference{reference}) {
 				if owner := w.back[name]; owner != nil && owner.opaque() && owner.UID == "" && owner.stored.CreateRevision < o.stored.ModRevision {
 					owner.UID, w.uids[reference.UID] = reference.UID, true
 				}
@@ -73,7 +73,7 @@ func (w *world) isGoing(o *Object) bool {
 	return exists && o.is(now) && deletedAt(&now) != nil
 }
 
-// adoptMarked chooses the encrypted objects that are being deleted, and have an owner that comes back: see package marks.
+// adoptMarked chooses the encrypted objects that are being deleted, and have an owner that comes back: see marks.go.
 func (w *world) adoptMarked(ctx context.Context) error {
 	w.belong()
 	outside := slices.DeleteFunc(slices.Clone(w.lost), func(o *Object) bool {
@@ -91,9 +91,9 @@ func (w *world) adoptMarked(ctx context.Context) error {
 	return nil
 }
 
-// OwnerNames returns the objects that the owner references of an object in a namespace may mean, as
+// ownerNames returns the objects that the owner references of an object in a namespace may mean, as
 // [registry.ParseKey] returns them. It guesses their resources from their kinds.
-func OwnerNames(namespace string, owners []metav1.OwnerReference) (names []registry.Object) {
+func ownerNames(namespace string, owners []metav1.OwnerReference) (names []registry.Object) {
 	for _, owner := range owners {
 		resource, _ := meta.UnsafeGuessKindToResource(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
 		for _, in := range []string{namespace, ""} {
@@ -142,7 +142,7 @@ func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err err
 		case together && likely.have(o):
 			w.guessed[o.stored.Key] = true
 		case doubtful:
-			plan.Left = append(plan.Left, Left{Object: *o, Reason: ReasonUndated})
+			plan.Left = append(plan.Left, Left{Object: *o, Reason: reasonUndated})
 		case likely.have(o):
 			others = append(others, *o)
 		}
@@ -231,8 +231,8 @@ func collectedBy(ctx context.Context, history past.Source, prefix string, gone, 
 	return max(end, gone), err
 }
 
-// Collectable returns how many of the plan's objects have an owner, or may have one. The garbage collector deletes no others.
-func (p *Plan) Collectable() (count int) {
+// collectable returns how many of the plan's objects have an owner, or may have one. The garbage collector deletes no others.
+func (p *Plan) collectable() (count int) {
 	for _, o := range p.Objects {
 		if len(o.owners()) > 0 || o.opaque() {
 			count++

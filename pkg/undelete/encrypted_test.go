@@ -1,4 +1,4 @@
-package undelete_test
+package undelete
 
 import (
 	"fmt"
@@ -13,12 +13,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 const sealed = "k8s:enc:aescbc:v1:key1:"
 
-func names(objects []undelete.Object) (all []string) {
+func names(objects []Object) (all []string) {
 	for _, o := range objects {
 		all = append(all, o.Name)
 	}
@@ -35,10 +34,10 @@ func (c *cluster) tick(seconds int) {
 func TestEncryptedObjectsOfAnOwner(t *testing.T) {
 	c := newCluster(t)
 	for _, namespace := range []string{"shop", "other"} {
-		c.put("namespaces/"+namespace, &corev1.Namespace{ObjectMeta: meta("", namespace)})
+		c.put("namespaces/"+namespace, &corev1.Namespace{ObjectMeta: metaOf("", namespace)})
 	}
-	c.put("deployments/shop/web", &appsv1.Deployment{ObjectMeta: meta("shop", "web")})
-	c.put("replicasets/shop/web-1", &appsv1.ReplicaSet{ObjectMeta: meta("shop", "web-1", owned("Deployment", "deployments/shop/web"))})
+	c.put("deployments/shop/web", &appsv1.Deployment{ObjectMeta: metaOf("shop", "web")})
+	c.put("replicasets/shop/web-1", &appsv1.ReplicaSet{ObjectMeta: metaOf("shop", "web-1", owned("Deployment", "deployments/shop/web"))})
 	for _, path := range []string{"shop/tls", "shop/later", "shop/stays", "other/elsewhere"} {
 		c.putValue("secrets/"+path, sealed+path)
 	}
@@ -52,18 +51,19 @@ func TestEncryptedObjectsOfAnOwner(t *testing.T) {
 	c.delete("secrets/shop/later")
 	c.tick(100)
 
-	plan := c.plan(undelete.NewTarget("/registry", "apps", registry.Object{Resource: "deployments", Namespace: "shop", Name: "web"}))
+	plan := c.plan(NewTarget("/registry", "apps", registry.Object{Resource: "deployments", Namespace: "shop", Name: "web"}))
 	var notes []string
 	for _, note := range plan.Notes {
 		notes = append(notes, fmt.Sprint(names(note.Objects), strings.Contains(note.Text, "stays deleted")))
 	}
-	if !slices.Equal(names(plan.Objects), []string{"web", "web-1", "tls"}) || !slices.Equal(notes, []string{"[tls] false", "[later] true"}) || plan.Checked != 1 || plan.Collectable() != 2 {
+	counted := plan.Checked == 1 && plan.collectable() == 2
+	if !slices.Equal(names(plan.Objects), []string{"web", "web-1", "tls"}) || !slices.Equal(notes, []string{"[tls] false", "[later] true"}) || !counted {
 		t.Errorf("%v, notes %q, %d checked", names(plan.Objects), notes, plan.Checked)
 	}
-	if plan.OnlyCollected(); !slices.Contains(names(plan.Objects), "tls") {
+	if plan.keepOnlyCollected(); !slices.Contains(names(plan.Objects), "tls") {
 		t.Errorf("after the collector, only %v would be written again", names(plan.Objects))
 	}
-	alone := c.plan(undelete.NewTarget("/registry", "", registry.Object{Resource: "secrets", Namespace: "other", Name: "elsewhere"}))
+	alone := c.plan(NewTarget("/registry", "", registry.Object{Resource: "secrets", Namespace: "other", Name: "elsewhere"}))
 	if len(alone.Objects) != 1 || len(alone.Notes)+alone.Checked != 0 {
 		t.Errorf("a Secret alone: %+v", alone)
 	}
@@ -77,9 +77,9 @@ func TestEncryptedObjectsOfAnUnlikelyOwner(t *testing.T) {
 		t.Run(owner, func(t *testing.T) {
 			c := newCluster(t)
 			for _, namespace := range []string{"shop", "other", "gone", "owner"} {
-				c.put("namespaces/"+namespace, &corev1.Namespace{ObjectMeta: meta("", namespace)})
+				c.put("namespaces/"+namespace, &corev1.Namespace{ObjectMeta: metaOf("", namespace)})
 			}
-			c.put("persistentvolumes/owner", &corev1.PersistentVolume{ObjectMeta: meta("", "owner")})
+			c.put("persistentvolumes/owner", &corev1.PersistentVolume{ObjectMeta: metaOf("", "owner")})
 			together := []string{"secrets/shop/tls", "secrets/shop/sh.helm.release.v1.web.v1", "secrets/other/elsewhere", "secrets/gone/inside"}
 			for _, path := range append(together, "secrets/shop/owner", "secrets/shop/later") {
 				c.putValue(path, sealed+path)
@@ -94,9 +94,9 @@ func TestEncryptedObjectsOfAnUnlikelyOwner(t *testing.T) {
 			c.tick(100)
 
 			target, _ := registry.ParseKey([]byte("/registry/" + owner))
-			plan := c.plan(undelete.NewTarget("/registry", "", target))
+			plan := c.plan(NewTarget("/registry", "", target))
 			var left []string
-			for _, l := range plan.StillDeleted(undelete.Outcome{}) {
+			for _, l := range plan.StillDeleted(Outcome{}) {
 				left = append(left, l.Name)
 			}
 			if !slices.Equal(names(plan.Objects), []string{"owner"}) || !slices.Equal(left, want) {
@@ -109,9 +109,11 @@ func TestEncryptedObjectsOfAnUnlikelyOwner(t *testing.T) {
 // Whatever is lost counts, but not what would be gone anyway.
 func TestStillDeleted(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("pods/shop/ended", &corev1.Pod{ObjectMeta: meta("shop", "ended"), Status: corev1.PodStatus{Phase: corev1.PodSucceeded}})
-	c.put("persistentvolumeclaims/shop/data", &corev1.PersistentVolumeClaim{ObjectMeta: meta("shop", "data"), Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "gone"}})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("pods/shop/ended", &corev1.Pod{ObjectMeta: metaOf("shop", "ended"), Status: corev1.PodStatus{Phase: corev1.PodSucceeded}})
+	c.put("persistentvolumeclaims/shop/data", &corev1.PersistentVolumeClaim{
+		ObjectMeta: metaOf("shop", "data"), Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "gone"},
+	})
 	c.delete("namespaces/shop", "pods/shop/ended", "persistentvolumeclaims/shop/data")
 	plan := c.plan(shop)
 	if left := plan.StillDeleted(c.run(plan)); len(plan.Left) != 2 || len(left) != 1 || left[0].Name != "data" {

@@ -13,9 +13,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// Record creates a Kubernetes Event about the objects that were written back, because no audit log has them. If that
+// recordEvent creates a Kubernetes Event about the objects that were written back, because no audit log has them. If that
 // fails, it only logs the error.
-func (p *Plan) Record(ctx context.Context, events coreclient.EventsGetter, log *slog.Logger) {
+func (p *Plan) recordEvent(ctx context.Context, events coreclient.EventsGetter, log *slog.Logger) {
 	namespace := p.Target.Namespace
 	if namespace == "" {
 		namespace = metav1.NamespaceDefault
@@ -31,12 +31,12 @@ func (p *Plan) Record(ctx context.Context, events coreclient.EventsGetter, log *
 		ObjectMeta:     metav1.ObjectMeta{GenerateName: "kubectl-etcd-undelete-", Namespace: namespace},
 		InvolvedObject: corev1.ObjectReference{Kind: kind, Namespace: p.Target.Namespace, Name: p.Target.Name},
 		Type:           corev1.EventTypeNormal, Reason: "Undeleted", FirstTimestamp: now, LastTimestamp: now, Count: 1,
-		Source:  corev1.EventSource{Component: FieldManager},
+		Source:  corev1.EventSource{Component: fieldManager},
 		Message: etcd.Count(len(p.Objects), "deleted object") + " written back into etcd",
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, 5*time.Second))
 	defer cancel()
-	if _, err := events.Events(namespace).Create(ctx, event, metav1.CreateOptions{FieldManager: FieldManager}); err != nil {
+	if _, err := events.Events(namespace).Create(ctx, event, metav1.CreateOptions{FieldManager: fieldManager}); err != nil {
 		log.Info("no Event was written", "because", err)
 	}
 }

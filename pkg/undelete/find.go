@@ -18,30 +18,30 @@ type moment struct {
 	ended    []string // the keys whose deletion is known to have ended, perhaps because it was cancelled
 }
 
-// Find reads a target into memory, with everything that belongs to it and that the running etcd has lost. It compares
+// findKept reads a target into memory, with everything that belongs to it and that the running etcd has lost. It compares
 // two revisions, so it needs none of the changes in between.
 //
 // The objects are as they were at a revision. If that is 0, each is as it was before its most recent deletion. then has
 // the earlier revisions, and can be the same source as now.
-func Find(ctx context.Context, then, now past.Source, target Target, revision int64) (k Kept, err error) {
-	k = Kept{Target: target, Then: then, At: revision, readAt: map[string]int64{}}
+func findKept(ctx context.Context, then, now past.Source, target Target, revision int64) (k keptObjects, err error) {
+	k = keptObjects{Target: target, Then: then, At: revision, readAt: map[string]int64{}}
 	find := k.moments
 	if target.Name != "" {
 		find = k.onlyMoment
 	}
 	moments, err := find(ctx, now)
 	if err != nil {
-		return Kept{}, err
+		return keptObjects{}, err
 	}
 	k.Revision, k.Last = moments[0].revision, moments[len(moments)-1].revision
 	if _, k.Seen, err = now.Bounds(ctx); err != nil {
-		return Kept{}, err
+		return keptObjects{}, err
 	}
 	var others []past.KeyValue
 	for _, m := range slices.Backward(moments) { // the last deletion of a key counts
 		w := &world{source: past.Join(then, now, m.revision), target: m.target, then: m.revision, now: k.Seen}
 		if err := w.read(ctx, m.ended); err != nil {
-			return Kept{}, err
+			return keptObjects{}, err
 		}
 		for _, o := range w.belong() {
 			k.Values = append(k.Values, o.stored.KeyValue)
@@ -54,7 +54,7 @@ func Find(ctx context.Context, then, now past.Source, target Target, revision in
 }
 
 // onlyMoment is moments for a target with a name.
-func (k *Kept) onlyMoment(ctx context.Context, _ past.Source) ([]moment, error) {
+func (k *keptObjects) onlyMoment(ctx context.Context, _ past.Source) ([]moment, error) {
 	m, given := moment{target: k.Target, revision: k.At}, k.At != 0
 	if !given {
 		deletion, err := past.FindDeletion(ctx, k.Then, k.Target.key)
@@ -62,13 +62,13 @@ func (k *Kept) onlyMoment(ctx context.Context, _ past.Source) ([]moment, error) 
 			return nil, err
 		}
 		m.revision, m.ended = deletion.Whole, []string{k.Target.key}
-		k.At, k.DeletedAt, k.unfinished = deletion.Whole, deletedAt(deletion.Last), deletion.Gone == 0
+		k.At, k.DeletedAt = deletion.Whole, deletedAt(deletion.Last)
 	}
 	there, err := past.Get(ctx, k.Then, k.Target.key, m.revision)
 	if err != nil || there == nil {
 		return nil, cmp.Or(err, fmt.Errorf("%w: it did not exist at revision %d", past.ErrNotDeleted, m.revision))
 	}
-	if _, err := registry.Metadata(there.Value); errors.Is(err, registry.ErrEncrypted) && !given && (Object{Object: k.Target.Object}).HoldsOthers() {
+	if _, err := registry.Metadata(there.Value); errors.Is(err, registry.ErrEncrypted) && !given && (Object{Object: k.Target.Object}).holdsOthers() {
 		return nil, fmt.Errorf("%w, so the start of its deletion is unknown: use --at with a time before it", err)
 	}
 	return []moment{m}, nil
@@ -108,7 +108,7 @@ func (w *world) mayBelong(whole Target) (values []past.KeyValue) {
 		sealed[o.Object] = o.meta == nil
 	}
 	for _, o := range w.lost {
-		ownerSealed := slices.ContainsFunc(OwnerNames(o.Namespace, o.owners()), func(owner registry.Object) bool { return sealed[owner] })
+		ownerSealed := slices.ContainsFunc(ownerNames(o.Namespace, o.owners()), func(owner registry.Object) bool { return sealed[owner] })
 		if w.back[o.Object] == nil && !whole.contains(o.Object) && (o.meta == nil || ownerSealed || o.Resource == "ipaddresses") {
 			values = append(values, o.stored.KeyValue)
 		}

@@ -13,9 +13,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// GiveBack gives the fields of the copies that [API.Create] has made the managers of the originals. Call it after the last
+// giveBackAll gives the fields of the copies that [API.createCopies] has made the managers of the originals. Call it after the last
 // try of that, which knows its copies by their manager. It returns the first error, and goes on while the API server answers.
-func (a API) GiveBack(ctx context.Context, objects []Object) error {
+func (a API) giveBackAll(ctx context.Context, objects []Object) error {
 	errs := make([]error, len(objects))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(16)
@@ -42,12 +42,12 @@ func (a API) giveBack(ctx context.Context, o Object) error {
 	if err != nil {
 		return err
 	}
-	now, client, err := a.Now(ctx, then)
+	now, client, err := a.readNow(ctx, then)
 	if errors.Is(err, ErrGone) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	return GiveBackFields(ctx, client, FieldManager, now, then)
+	return giveBackFields(ctx, client, fieldManager, now, then)
 }

@@ -1,4 +1,4 @@
-package undelete_test
+package undelete
 
 import (
 	"testing"
@@ -9,8 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic/fake"
 	"k8s.io/client-go/kubernetes/scheme"
-
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 func TestACopyGetsTheManagersOfItsOriginal(t *testing.T) {
@@ -23,8 +21,8 @@ func TestACopyGetsTheManagersOfItsOriginal(t *testing.T) {
 	c.deleteShop(nil)
 	mapper := apimeta.NewDefaultRESTMapper(nil)
 	mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}, apimeta.RESTScopeRoot)
-	api := undelete.API{Client: fake.NewSimpleDynamicClient(scheme.Scheme, managedBy(undelete.FieldManager)), Mapper: served{mapper}}
-	if err := api.GiveBack(t.Context(), c.plan(shop).Objects); err != nil {
+	api := API{Client: fake.NewSimpleDynamicClient(scheme.Scheme, managedBy(fieldManager)), Mapper: served{mapper}}
+	if err := api.giveBackAll(t.Context(), c.plan(shop).Objects); err != nil {
 		t.Fatal(err)
 	}
 	made, err := api.Client.Resource(corev1.SchemeGroupVersion.WithResource("namespaces")).Get(t.Context(), "shop", metav1.GetOptions{})

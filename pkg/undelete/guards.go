@@ -40,14 +40,14 @@ func (p *Plan) awaitServers(ctx context.Context, live past.Source, guards []Obje
 			if !back || p.isServed(ctx, live, service) {
 				continue
 			}
-			if p.Say != nil && limited.Err() == nil {
-				p.Say("waiting up to 30 seconds for a Pod of Service " + service.Namespace + "/" + service.Name + ", before " + guard.String() + " comes back")
+			if p.say != nil && limited.Err() == nil {
+				p.say("waiting up to 30 seconds for a Pod of Service " + service.Namespace + "/" + service.Name + ", before " + guard.String() + " comes back")
 			}
 			for deadline.Sleep(limited, time.Second) == nil && !p.isServed(limited, live, service) {
 				continue
 			}
-			if p.Say != nil && limited.Err() != nil && ctx.Err() == nil {
-				p.Say(warning.AdvisoryLine("Service %s/%s has no ready Pod, and %s comes back anyway; until it has one, %s",
+			if p.say != nil && limited.Err() != nil && ctx.Err() == nil {
+				p.say(warning.AdvisoryLine("Service %s/%s has no ready Pod, and %s comes back anyway; until it has one, %s",
 					service.Namespace, service.Name, guard.String(), consequences[guard.Resource]))
 			}
 		}

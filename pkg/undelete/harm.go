@@ -13,11 +13,11 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// Preview returns the plan that follows a wait. It gets a Waited like that of [Ahead].
-type Preview func(*Waited) (*Plan, error)
+// previewFunc returns the plan that follows a wait. It gets a deletion like that of [awaitAhead].
+type previewFunc func(*heldDeletion) (*Plan, error)
 
 // harm says what the removal of blockers would do that can't be undone, and the next step. It is empty if there is nothing.
-func (w *Waited) harm(ctx context.Context, s past.Source, preview Preview, blockers []Blocker) (string, error) {
+func (w *heldDeletion) harm(ctx context.Context, s past.Source, preview previewFunc, blockers []Blocker) (string, error) {
 	if volumes, err := w.unprotected(ctx, s); err != nil || len(volumes) > 0 {
 		return "destroy the disks of these volumes; set their reclaim policy to Retain first: " + strings.Join(volumes, ", "), err
 	}
@@ -31,7 +31,7 @@ func (w *Waited) harm(ctx context.Context, s past.Source, preview Preview, block
 	if len(lost) == 0 {
 		return "", nil
 	}
-	if IsOutline(lost[0].now) {
+	if isOutline(lost[0].now) {
 		return "risk " + lost[0].String() + ", which is encrypted; pass --encryption-config, or save a copy of it first" + w.howToEnd(lost), nil
 	}
 	return "lose " + lost[0].String() + ", which this command can't bring back; save a copy of it first" + w.howToEnd(lost), nil
@@ -39,10 +39,10 @@ func (w *Waited) harm(ctx context.Context, s past.Source, preview Preview, block
 
 // ownedHolders returns the intact namespaces and definitions that would go with their owner. Their objects are not in
 // memory, and their volumes are not protected.
-func (w *Waited) ownedHolders(ctx context.Context, s past.Source) (names []string, err error) {
+func (w *heldDeletion) ownedHolders(ctx context.Context, s past.Source) (names []string, err error) {
 	var keys []string
 	for key, owned := range w.owned {
-		if o, _ := w.target.parse(key); owned && (Object{Object: o}).HoldsOthers() {
+		if o, _ := w.target.parse(key); owned && (Object{Object: o}).holdsOthers() {
 			keys = append(keys, key)
 		}
 	}
@@ -58,7 +58,7 @@ func (w *Waited) ownedHolders(ctx context.Context, s past.Source) (names []strin
 }
 
 // lost returns the blockers that would be missing in the end, such as one that is newer than the backup.
-func (w *Waited) lost(preview Preview, blockers []Blocker) ([]Blocker, error) {
+func (w *heldDeletion) lost(preview previewFunc, blockers []Blocker) ([]Blocker, error) {
 	if preview == nil {
 		return nil, nil
 	}
@@ -79,11 +79,11 @@ func (w *Waited) lost(preview Preview, blockers []Blocker) ([]Blocker, error) {
 }
 
 // safeToRemove returns the objects that come back, or that would be gone without the deletion too.
-func (w *Waited) safeToRemove(p *Plan) map[types.UID]bool {
+func (w *heldDeletion) safeToRemove(p *Plan) map[types.UID]bool {
 	hasAPIServer := w.volumes != nil
 	heldBefore := !w.target.several() // those were read after the deletion began, when every blocker's life looks over
 	safe := map[types.UID]bool{}
-	orphans := slices.ContainsFunc(p.Left, func(left Left) bool { return left.Reason == ReasonSealedOwner })
+	orphans := slices.ContainsFunc(p.Left, func(left Left) bool { return left.Reason == reasonSealedOwner })
 	for _, o := range p.Objects {
 		safe[cmp.Or(o.UID, lifeOf(o.Stored()))] = o.meta != nil || !orphans
 	}

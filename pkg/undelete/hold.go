@@ -13,8 +13,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// hold reads into memory what a deletion that has begun will remove. revision is as in [Wait].
-func hold(ctx context.Context, s past.Source, target Target, revision int64) (w *Waited, err error) {
+// hold reads into memory what a deletion that has begun will remove. revision is as in [waitOptions].
+func hold(ctx context.Context, s past.Source, target Target, revision int64) (w *heldDeletion, err error) {
 	if revision == 0 {
 		deletion, err := past.FindDeletion(ctx, s, target.key)
 		if err != nil {
@@ -22,7 +22,7 @@ func hold(ctx context.Context, s past.Source, target Target, revision int64) (w 
 		}
 		revision = deletion.Whole
 	}
-	w = &Waited{Revision: revision, target: target, held: map[string]bool{}}
+	w = &heldDeletion{Revision: revision, target: target, held: map[string]bool{}}
 	if w.owned, err = ownedBy(ctx, s, target, revision); err != nil {
 		return nil, err
 	}
@@ -102,14 +102,14 @@ func ownedBy(ctx context.Context, s past.Source, target Target, revision int64) 
 }
 
 // goes reports whether the deletion removes a key.
-func (w *Waited) goes(key string) bool {
+func (w *heldDeletion) goes(key string) bool {
 	o, ok := w.target.parse(key)
 	return ok && (w.target.contains(o) || w.owned[key])
 }
 
-// Ahead is [Await] for a dry run. It changes nothing and doesn't wait: its source looks as if the deletion had
+// awaitAhead is [awaitDeletion] for a dry run. It changes nothing and doesn't wait: its source looks as if the deletion had
 // ended.
-func Ahead(ctx context.Context, s past.Source, target Target, revision int64) (*Waited, error) {
+func awaitAhead(ctx context.Context, s past.Source, target Target, revision int64) (*heldDeletion, error) {
 	w, err := hold(ctx, s, target, revision)
 	if err != nil {
 		return nil, err
@@ -117,7 +117,7 @@ func Ahead(ctx context.Context, s past.Source, target Target, revision int64) (*
 	return w.asIfEnded(), nil
 }
 
-func (w *Waited) asIfEnded() *Waited {
+func (w *heldDeletion) asIfEnded() *heldDeletion {
 	after := *w
 	after.Source, after.ahead = ended{w.Source, w, w.Revision}, true
 	return &after
@@ -126,7 +126,7 @@ func (w *Waited) asIfEnded() *Waited {
 // ended hides what a deletion will remove, except in the revision before it.
 type ended struct {
 	past.Source
-	deletion *Waited
+	deletion *heldDeletion
 	before   int64
 }
 

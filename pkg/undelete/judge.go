@@ -168,21 +168,21 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 		case exists && kv.CreateRevision == o.stored.CreateRevision: // it was never deleted
 		case exists && !o.is(kv):
 			return w.judgeReplaced(ctx, o, kv)
-		case now.ModRevision == now.CreateRevision && !IsOutline(o.stored.KeyValue): // an undelete was interrupted before it finished with this object
+		case now.ModRevision == now.CreateRevision && !isOutline(o.stored.KeyValue): // an undelete was interrupted before it finished with this object
 			return nil, nil
 		}
 		return &Left{}, nil // it is back
 	}
 	if o.Namespace != "" {
 		if exists, err := w.hasNamespace(ctx, o.Namespace); err != nil || !exists {
-			return &Left{Reason: ReasonNoNamespace(o.Namespace)}, err
+			return &Left{Reason: reasonNoNamespace(o.Namespace)}, err
 		}
 	}
 	if _, err := registry.Metadata(o.stored.Value); err != nil && !errors.Is(err, registry.ErrEncrypted) {
 		return left("its value can't be read: %v", err)
 	}
 	if o.meta != nil && o.meta.DeletionTimestamp != nil {
-		return &Left{Reason: ReasonTooLate, over: true}, nil
+		return &Left{Reason: reasonTooLate, over: true}, nil
 	}
 	if o.Group != "" && o.Resource != crds && o.Resource != "apiservices" {
 		if reason, err := w.judgeCustom(ctx, o); reason != "" || err != nil {
@@ -257,7 +257,7 @@ func (w *world) hasNamespace(ctx context.Context, name string) (bool, error) {
 // can read it, it can still be recreated through the API server.
 func (w *world) judgeEncrypted(ctx context.Context, o *Object) (*Left, error) {
 	if w.unreadable[o.stored.Key] {
-		return &Left{Reason: ReasonUnreadable, newUID: o.stored.Encrypted != nil}, nil
+		return &Left{Reason: reasonUnreadable, newUID: o.stored.Encrypted != nil}, nil
 	}
 	key := nameOfKey(o.stored.KeyValue)
 	directory := strings.TrimSuffix(o.stored.Key, o.Name)
@@ -277,11 +277,11 @@ func (w *world) judgeEncrypted(ctx context.Context, o *Object) (*Left, error) {
 		if alone, err := w.isAlone(ctx, directory, identityOfKey(o.stored.KeyValue), identityOfKey); err != nil || !alone {
 			return nil, err
 		}
-		return &Left{Reason: ReasonOtherKey, newUID: o.meta != nil}, nil
+		return &Left{Reason: reasonOtherKey, newUID: o.meta != nil}, nil
 	case key == "":
 		return &Left{Reason: fmt.Sprintf("it is not encrypted, and all other %s are: if the API servers read only encrypted ones, they could list none of them", o.Resource), newUID: true}, nil
 	}
-	return &Left{Reason: ReasonUnusedKey(key, o.Resource), newUID: o.meta != nil}, nil
+	return &Left{Reason: reasonUnusedKey(key, o.Resource), newUID: o.meta != nil}, nil
 }
 
 // nameOfKey returns the name of the key with which a value is encrypted, or "".
@@ -289,7 +289,7 @@ func nameOfKey(kv past.KeyValue) string { return registry.EncryptionKey(kv.Store
 
 // identityOfKey tells keys of one name apart, as far as that is possible: a key that we have is not one that we lack.
 func identityOfKey(kv past.KeyValue) string {
-	return fmt.Sprint(nameOfKey(kv), " ", kv.Encrypted != nil && !IsOutline(kv))
+	return fmt.Sprint(nameOfKey(kv), " ", kv.Encrypted != nil && !isOutline(kv))
 }
 
 // isAlone reports whether everything currently in a directory is encrypted with other keys, according to keyOf. An empty
@@ -320,7 +320,7 @@ func (w *world) judgeCustom(ctx context.Context, o *Object) (why string, err err
 	}
 	name := definitionOf(o.Object).Name
 	if definition == nil {
-		return ReasonNoDefinition(name), nil
+		return reasonNoDefinition(name), nil
 	}
 	if o.meta == nil {
 		return "", nil // its version is not known; definitions keep their stored versions

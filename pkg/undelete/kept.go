@@ -27,8 +27,8 @@ func Several(prefix string, objects []registry.Object) Target {
 // several reports whether the target is one of [Several].
 func (t Target) several() bool { return t.Resource == "" }
 
-// IsRoot is Is, except for an encrypted one among [Several] objects: that may have an owner.
-func (t Target) IsRoot(o Object) bool { return t.Is(o.Object) && (!t.several() || !o.opaque()) }
+// isRoot is Is, except for an encrypted one among [Several] objects: that may have an owner.
+func (t Target) isRoot(o Object) bool { return t.Is(o.Object) && (!t.several() || !o.opaque()) }
 
 // has reports whether the target has an object of a built-in resource.
 func (t Target) has(resource string) bool {
@@ -40,8 +40,8 @@ func (t Target) has(resource string) bool {
 	return t.Resource == resource
 }
 
-// Kept are objects whose values are in memory, each as it was before its deletion. Every plan is made from them.
-type Kept struct {
+// keptObjects are objects whose values are in memory, each as it was before its deletion. Every plan is made from them.
+type keptObjects struct {
 	Target Target
 	// Values are the stored target and its possible dependents. Of several with one key, the first counts.
 	Values []past.KeyValue
@@ -49,7 +49,7 @@ type Kept struct {
 	Then     past.Source
 	Revision int64
 	// Waited has the objects that were still being deleted. It may be nil.
-	Waited *Waited
+	Waited *heldDeletion
 
 	// Seen is the revision of the running etcd up to which Values has all that was lost. A plan adds what was lost
 	// since, if it was created up to the revision Last. If Seen is 0, it adds nothing.
@@ -64,11 +64,10 @@ type Kept struct {
 	readAt     map[string]int64 // a revision at which a key had its value, unless it was written later
 	guessed    map[string]bool  // see world; etcd may forget why
 	unreadable map[string]bool  // see world
-	unfinished bool             // Find has come upon a deletion that had not ended
 }
 
 // Plan plans to bring the objects back into a running etcd.
-func (k Kept) Plan(ctx context.Context, now past.Source) (*Plan, error) {
+func (k keptObjects) Plan(ctx context.Context, now past.Source) (*Plan, error) {
 	readAt := map[string]int64{}
 	maps.Copy(readAt, k.readAt)
 	k.readAt = readAt
@@ -120,7 +119,7 @@ func (k Kept) Plan(ctx context.Context, now past.Source) (*Plan, error) {
 }
 
 // deletedTwice returns the keys for which Values has different objects.
-func (k Kept) deletedTwice() map[string]bool {
+func (k keptObjects) deletedTwice() map[string]bool {
 	first, twice := map[string]past.KeyValue{}, map[string]bool{}
 	for _, kv := range k.Values {
 		later, known := first[kv.Key]
@@ -135,9 +134,9 @@ func (k Kept) deletedTwice() map[string]bool {
 	return twice
 }
 
-// RevisionOf returns a revision at which one of the plan's objects had its old content. For an object that was lost while
+// revisionOf returns a revision at which one of the plan's objects had its old content. For an object that was lost while
 // the plan was made, that may be after the end of the earlier source.
-func (p *Plan) RevisionOf(o Object) int64 {
+func (p *Plan) revisionOf(o Object) int64 {
 	return max(p.kept.Revision, p.kept.readAt[o.stored.Key], o.stored.ModRevision)
 }
 
@@ -149,7 +148,7 @@ func (p *Plan) dealsWith(o registry.Object) bool {
 
 // catchUp moves Seen to the newest revision, and leaves one value for each key. Kubernetes may not have been done with
 // the deletion, so it adds the objects that were lost since, as far as etcd remembers them.
-func (k *Kept) catchUp(ctx context.Context, now past.Source) error {
+func (k *keptObjects) catchUp(ctx context.Context, now past.Source) error {
 	floor, head, err := now.Bounds(ctx)
 	if err != nil {
 		return err
@@ -217,7 +216,7 @@ func (w *world) judgeGoing(ctx context.Context, o *Object) (*Left, error) {
 	case o.Resource == "pods" && o.meta != nil && metav1.GetControllerOf(o.meta) != nil:
 		return &Left{Reason: "its " + metav1.GetControllerOf(o.meta).Kind + " makes it", rebuilt: true}, nil
 	case o.meta != nil && o.meta.DeletionTimestamp != nil:
-		return &Left{Reason: ReasonEarlier, over: true}, nil
+		return &Left{Reason: reasonEarlier, over: true}, nil
 	}
 	if o.Namespace != "" && !w.target.Is(namespaceOf(o.Object)) {
 		if stays, err := w.hasNamespace(ctx, o.Namespace); !stays {
@@ -235,7 +234,7 @@ func (w *world) judgeGoing(ctx context.Context, o *Object) (*Left, error) {
 	holder, _, err := w.holder(ctx, o.Object, w.again[o.stored.Key])
 	switch {
 	case holder != "" && o.meta == nil:
-		left.loss = ReasonSealedGoing
+		left.loss = reasonSealedGoing
 	case holder != "":
 		left.loss = "it is still being deleted, and waits for " + holder + afterwards
 	}
@@ -247,9 +246,9 @@ const (
 	afterwards = "; run the same command again when it is gone"
 )
 
-// Going returns the objects that the plan leaves out because they are still being deleted, and the revision of the
+// goingObjects returns the objects that the plan leaves out because they are still being deleted, and the revision of the
 // running etcd at which the plan began to look.
-func (p *Plan) Going() (going []registry.Object, revision int64) {
+func (p *Plan) goingObjects() (going []registry.Object, revision int64) {
 	for _, left := range p.Left {
 		if left.Reason == stillGoing {
 			going = append(going, left.Object.Object)
@@ -258,24 +257,18 @@ func (p *Plan) Going() (going []registry.Object, revision int64) {
 	return going, p.kept.Seen
 }
 
-// After plans again when the objects of [Plan.Going] have been waited for. It needs no history: etcd may have forgotten it
-// during the wait. then is the source of p.
-func (p *Plan) After(ctx context.Context, then, now past.Source, waited *Waited) (*Plan, error) {
-	return p.With(ctx, Kept{Then: then, Waited: waited}, now)
-}
-
-// With plans again, also for the target and the values of more. Its Then and Waited replace the plan's, unless they are
-// nil. Like [Plan.After], it needs no history.
-func (p *Plan) With(ctx context.Context, more Kept, now past.Source) (*Plan, error) {
+// replanWith plans again, also for the target and the values of more. Its Waited replaces the plan's, unless it is nil. That needs
+// no history: etcd may have forgotten it during a wait.
+func (p *Plan) replanWith(ctx context.Context, more keptObjects, now past.Source) (*Plan, error) {
 	k := p.kept
 	k.Target, k.Values = k.Target.with(slices.Collect(maps.Keys(more.Target.chosen))), slices.Concat(more.Values, k.Values)
-	k.Then, k.Waited = cmp.Or(more.Then, k.Then), cmp.Or(more.Waited, k.Waited)
+	k.Waited = cmp.Or(more.Waited, k.Waited)
 	return k.Plan(ctx, now)
 }
 
-// Without plans again, for API servers that can't read the stored values of some objects. Neither this plan nor one that is
+// replanWithout plans again, for API servers that can't read the stored values of some objects. Neither this plan nor one that is
 // made from it writes these values. If one was decrypted, its object gets a new UID instead.
-func (p *Plan) Without(ctx context.Context, unreadable []Object, now past.Source) (*Plan, error) {
+func (p *Plan) replanWithout(ctx context.Context, unreadable []Object, now past.Source) (*Plan, error) {
 	k := p.kept
 	k.unreadable = map[string]bool{}
 	maps.Copy(k.unreadable, p.kept.unreadable)

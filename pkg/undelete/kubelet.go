@@ -22,16 +22,16 @@ const (
 	maxGrace = time.Minute
 )
 
-// AwaitKubelets waits for the kubelets that may still be stopping Pods of the plan. After --force, or without a grace
+// awaitKubelets waits for the kubelets that may still be stopping Pods of the plan. After --force, or without a grace
 // period, a Pod is removed before its containers are. If it came back meanwhile, its kubelet would mark it as failed,
 // and never start it again.
-func (p *Plan) AwaitKubelets(ctx context.Context, live past.Source) error {
+func (p *Plan) awaitKubelets(ctx context.Context, live past.Source) error {
 	left, pod := p.stopping(ctx, live)
 	if left <= 0 {
 		return ctx.Err()
 	}
-	if p.Say != nil {
-		p.Say(fmt.Sprintf("waiting %s, because a kubelet may still be stopping %s", etcd.Count(int(math.Ceil(left.Seconds())), "second"), pod))
+	if p.say != nil {
+		p.say(fmt.Sprintf("waiting %s, because a kubelet may still be stopping %s", etcd.Count(int(math.Ceil(left.Seconds())), "second"), pod))
 	}
 	return deadline.Sleep(ctx, left)
 }

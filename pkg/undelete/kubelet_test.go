@@ -1,4 +1,4 @@
-package undelete_test
+package undelete
 
 import (
 	"context"
@@ -12,16 +12,15 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // Only a Pod that was just removed without its kubelet's consent is waited for, by the cluster's clock.
 func TestAwaitKubelets(t *testing.T) {
 	c := newCluster(t)
 	now := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
 	c.put("leases/kube-system/kube-scheduler", &coordinationv1.Lease{
-		ObjectMeta: meta("kube-system", "kube-scheduler"), Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: now}},
+		ObjectMeta: metaOf("kube-system", "kube-scheduler"), Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: now}},
 	})
 	for name, one := range map[string]struct {
 		node    string
@@ -38,7 +37,7 @@ func TestAwaitKubelets(t *testing.T) {
 		"unscheduled": {"", 30, corev1.PodPending, 0, ""},
 	} {
 		pod := &corev1.Pod{
-			ObjectMeta: meta("shop", name),
+			ObjectMeta: metaOf("shop", name),
 			Spec:       corev1.PodSpec{NodeName: one.node, RestartPolicy: corev1.RestartPolicyAlways, TerminationGracePeriodSeconds: &one.grace},
 		}
 		c.put("pods/shop/"+name, pod)
@@ -46,11 +45,11 @@ func TestAwaitKubelets(t *testing.T) {
 		c.put("pods/shop/"+name, pod)
 		c.delete("pods/shop/" + name)
 
-		plan := c.plan(undelete.NewTarget("/registry", "", registry.Object{Resource: "pods", Namespace: "shop", Name: name}))
+		plan := c.plan(NewTarget("/registry", "", registry.Object{Resource: "pods", Namespace: "shop", Name: name}))
 		ctx, cancel := context.WithCancel(t.Context())
 		said := ""
-		plan.Say = func(text string) { said = text; cancel() }
-		err := plan.AwaitKubelets(ctx, past.Live{Client: c.client})
+		plan.say = func(text string) { said = text; cancel() }
+		err := plan.awaitKubelets(ctx, past.Live{Client: c.client})
 		cancel()
 		want, wantErr := "", error(nil)
 		if one.seconds != "" {

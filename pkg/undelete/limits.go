@@ -32,8 +32,8 @@ func WithLimits(ctx context.Context, l Limits) context.Context {
 	return context.WithValue(ctx, key{}, l)
 }
 
-// LimitsOf returns the limits that apply in a context.
-func LimitsOf(ctx context.Context) Limits {
+// limitsOf returns the limits that apply in a context.
+func limitsOf(ctx context.Context) Limits {
 	l, _ := ctx.Value(key{}).(Limits)
 	return Limits{Settle: cmp.Or(l.Settle, 10*time.Second), Stuck: cmp.Or(l.Stuck, 20*time.Second), Grace: cmp.Or(l.Grace, time.Minute), Noticed: cmp.Or(l.Noticed, 5*time.Second), Reacted: cmp.Or(l.Reacted, 3*time.Second)}
 }

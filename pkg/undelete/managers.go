@@ -21,11 +21,11 @@ import (
 // tries is how often the update may meet that of a controller, which reacts to our first one.
 const tries = 20
 
-// GiveBackFields updates an object, so that the fields of the manager us belong to those who had them in an earlier state.
+// giveBackFields updates an object, so that the fields of the manager us belong to those who had them in an earlier state.
 // now is the object as it was last read or written.
-func GiveBackFields(ctx context.Context, client dynamic.ResourceInterface, us string, now, then *unstructured.Unstructured) error {
+func giveBackFields(ctx context.Context, client dynamic.ResourceInterface, us string, now, then *unstructured.Unstructured) error {
 	for try := 1; ; try++ {
-		returned, owed := FieldsReturned(us, now, then)
+		returned, owed := fieldsReturned(us, now, then)
 		if !owed {
 			return nil
 		}
@@ -40,9 +40,9 @@ func GiveBackFields(ctx context.Context, client dynamic.ResourceInterface, us st
 	}
 }
 
-// FieldsReturned returns a copy of now in which the fields of the manager us have their earlier managers, or none if they had none.
+// fieldsReturned returns a copy of now in which the fields of the manager us have their earlier managers, or none if they had none.
 // All other fields keep theirs. owed is false if there is nothing to change.
-func FieldsReturned(us string, now, then *unstructured.Unstructured) (returned *unstructured.Unstructured, owed bool) {
+func fieldsReturned(us string, now, then *unstructured.Unstructured) (returned *unstructured.Unstructured, owed bool) {
 	ours, entries := split(us, now)
 	_, others := split(us, then)
 	for _, earlier := range others {
@@ -71,8 +71,8 @@ func FieldsReturned(us string, now, then *unstructured.Unstructured) (returned *
 	return returned, true
 }
 
-// HasTakenFields reports whether the manager us has a field that was another's in an earlier state.
-func HasTakenFields(us string, now, then *unstructured.Unstructured) bool {
+// hasTakenFields reports whether the manager us has a field that was another's in an earlier state.
+func hasTakenFields(us string, now, then *unstructured.Unstructured) bool {
 	ours, _ := split(us, now)
 	_, others := split(us, then)
 	return slices.ContainsFunc(others, func(e entry) bool { return len(e.fields().within(ours)) > 0 })

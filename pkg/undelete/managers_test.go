@@ -61,7 +61,7 @@ func TestReturned(t *testing.T) {
 		"there is no other": {now: []string{`us Update {"f:a":{}}`}},
 	} {
 		now := managed(t, c.now...)
-		got, owed := FieldsReturned("us", now, managed(t, c.then...))
+		got, owed := fieldsReturned("us", now, managed(t, c.then...))
 		if owed != (c.want != nil) || owed && !reflect.DeepEqual(got, managed(t, c.want...)) {
 			t.Errorf("%s: got %v, %v", name, got, owed)
 		}
@@ -80,7 +80,7 @@ func TestGiveBackAfterAControllersWrite(t *testing.T) {
 			conflicts--
 			return conflicts >= 0, nil, apierrors.NewConflict(secrets.GroupResource(), "db", errors.New("it was modified"))
 		})
-		err := GiveBackFields(t.Context(), api.Resource(secrets), "us", managed(t, ours), managed(t, helm))
+		err := giveBackFields(t.Context(), api.Resource(secrets), "us", managed(t, ours), managed(t, helm))
 		got, _ := api.Resource(secrets).Get(t.Context(), "db", metav1.GetOptions{})
 		if (err == nil) != works || reflect.DeepEqual(got, managed(t, status, helm)) != works {
 			t.Errorf("got %v, %v", got, err)
@@ -91,7 +91,7 @@ func TestGiveBackAfterAControllersWrite(t *testing.T) {
 func TestHasTaken(t *testing.T) {
 	now := managed(t, `helm Apply {"f:a":{}}`, `us Update {"f:b":{}}`)
 	for then, want := range map[string]bool{`helm Apply {"f:b":{}}`: true, `helm Apply {"f:a":{}}`: false, `us Update {"f:b":{}}`: false} {
-		if HasTakenFields("us", now, managed(t, then)) != want {
+		if hasTakenFields("us", now, managed(t, then)) != want {
 			t.Errorf("%s: want %v", then, want)
 		}
 	}

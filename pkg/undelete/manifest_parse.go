@@ -121,6 +121,6 @@ func (r *ManifestReader) add(info *resource.Info, line int) error {
 	case len(r.names) == maxObjects:
 		return fmt.Errorf("%w: there are more than %d objects", errLimit, maxObjects)
 	}
-	r.names = append(r.names, NameOf(kind, cmp.Or(info.Namespace, r.Namespace), info.Name, object.GetAnnotations()[hookMark] != ""))
+	r.names = append(r.names, nameInManifest(kind, cmp.Or(info.Namespace, r.Namespace), info.Name, object.GetAnnotations()[hookMark] != ""))
 	return nil
 }

@@ -50,13 +50,13 @@ func (r *ManifestReader) Read(ctx context.Context, sources []string) ([]Name, er
 		}
 	}
 	if len(r.names) == 0 {
-		return nil, fmt.Errorf("%s: it names no object", ShownManifest(sources...))
+		return nil, fmt.Errorf("%s: it names no object", shownManifest(sources...))
 	}
 	return r.names, nil
 }
 
-// ShownManifest returns the sources for a message, without the passwords and tokens of URLs.
-func ShownManifest(sources ...string) string {
+// shownManifest returns the sources for a message, without the passwords and tokens of URLs.
+func shownManifest(sources ...string) string {
 	shown := slices.Clone(sources)
 	for i, source := range shown {
 		if address, err := url.Parse(source); isURL(source) && err == nil {
@@ -77,7 +77,7 @@ func (r *ManifestReader) read(ctx context.Context, source string) error {
 	case source == "-":
 		return about(source, r.readAll(r.In))
 	case isURL(source):
-		return about(ShownManifest(source), r.download(ctx, source))
+		return about(shownManifest(source), r.download(ctx, source))
 	}
 	info, err := os.Stat(source)
 	switch {

@@ -20,16 +20,16 @@ import (
 // This part of the package shows which encrypted objects are being deleted. Without their key, the mark of a deletion looks like any
 // other write, and only the API server can tell them apart.
 
-// MarkList returns the objects of a place that are being deleted, and the revision at which that was so. A place is an object
+// markList returns the objects of a place that are being deleted, and the revision at which that was so. A place is an object
 // without a name.
-type MarkList func(ctx context.Context, place registry.Object) (going []metav1.PartialObjectMetadata, revision int64, err error)
+type markList func(ctx context.Context, place registry.Object) (going []metav1.PartialObjectMetadata, revision int64, err error)
 
-// MarkSource is a running etcd in which an encrypted object that is being deleted has its metadata for a value. That value is never
+// markSource is a running etcd in which an encrypted object that is being deleted has its metadata for a value. That value is never
 // written back, because no value with a deletionTimestamp is.
-type MarkSource struct {
+type markSource struct {
 	past.Source
 	prefix string
-	list   MarkList
+	list   markList
 
 	mu      sync.Mutex
 	listed  map[registry.Object]int64 // the revision of each place's last list
@@ -50,24 +50,24 @@ type outline struct {
 	metav1.PartialObjectMetadata
 }
 
-// IsOutline reports whether a value has only an object's metadata, and was not decrypted.
-func IsOutline(kv past.KeyValue) bool {
+// isOutline reports whether a value has only an object's metadata, and was not decrypted.
+func isOutline(kv past.KeyValue) bool {
 	return kv.Encrypted != nil && bytes.HasPrefix(kv.Value, []byte(`{"outline":true`))
 }
 
-// ShowMarks returns the Source for a running etcd. prefix is that of all keys, with the last slash.
-func ShowMarks(live past.Source, prefix string, list MarkList) *MarkSource {
-	return &MarkSource{
+// newMarkSource returns the source for a running etcd. prefix is that of all keys, with the last slash.
+func newMarkSource(live past.Source, prefix string, list markList) *markSource {
+	return &markSource{
 		Source: live, prefix: prefix, list: list,
 		listed: map[registry.Object]int64{}, marked: map[marksVersion][]byte{}, unknown: map[string]int64{}, refused: map[registry.Object]bool{},
 	}
 }
 
-func (s *MarkSource) parse(key string) (registry.Object, bool) {
+func (s *markSource) parse(key string) (registry.Object, bool) {
 	return registry.ParseKey([]byte("/registry/" + strings.TrimPrefix(key, s.prefix)))
 }
 
-func (s *MarkSource) show(ctx context.Context, kv past.KeyValue) past.KeyValue {
+func (s *markSource) show(ctx context.Context, kv past.KeyValue) past.KeyValue {
 	if kv.ModRevision == kv.CreateRevision || kv.Lease != 0 || registry.EncryptionKey(kv.Value) == "" {
 		return kv
 	}
@@ -94,11 +94,11 @@ func (s *MarkSource) show(ctx context.Context, kv past.KeyValue) past.KeyValue {
 }
 
 // answers reports whether another list is worth a try. After a timeout, each might wait as long.
-func (s *MarkSource) answers() bool {
+func (s *markSource) answers() bool {
 	return s.failure == nil || apierrors.IsForbidden(s.failure) || apierrors.IsInternalError(s.failure)
 }
 
-func (s *MarkSource) ask(ctx context.Context, place registry.Object) error {
+func (s *markSource) ask(ctx context.Context, place registry.Object) error {
 	going, revision, err := s.list(ctx, place)
 	if err != nil {
 		return err
@@ -117,7 +117,7 @@ func (s *MarkSource) ask(ctx context.Context, place registry.Object) error {
 }
 
 // Unknown returns the existing objects that were written after a revision and may be marked, and why that is not known.
-func (s *MarkSource) Unknown(ctx context.Context, after int64) (objects []registry.Object, cause error) {
+func (s *markSource) Unknown(ctx context.Context, after int64) (objects []registry.Object, cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(s.unknown)), func(key string) bool { return s.unknown[key] <= after })

@@ -14,8 +14,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// Going is a [MarkList] that asks an API server.
-func Going(ctx context.Context, client metadata.Interface, mapper meta.RESTMapper, place registry.Object) ([]metav1.PartialObjectMetadata, int64, error) {
+// listGoing is a [markList] that asks an API server.
+func listGoing(ctx context.Context, client metadata.Interface, mapper meta.RESTMapper, place registry.Object) ([]metav1.PartialObjectMetadata, int64, error) {
 	resource, err := mapper.ResourceFor(schema.GroupVersionResource{Group: place.Group, Resource: place.Resource})
 	if meta.IsNoMatchError(err) && place.Group != "" { // its definition is gone, and so are its objects
 		return nil, math.MaxInt64, nil

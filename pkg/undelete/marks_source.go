@@ -8,7 +8,7 @@ import (
 )
 
 // Range implements [past.Source].
-func (s *MarkSource) Range(ctx context.Context, span past.Span, revision int64) iter.Seq2[past.KeyValue, error] {
+func (s *markSource) Range(ctx context.Context, span past.Span, revision int64) iter.Seq2[past.KeyValue, error] {
 	return func(yield func(past.KeyValue, error) bool) {
 		for kv, err := range s.Source.Range(ctx, span, revision) {
 			if !yield(s.show(ctx, kv), err) {
@@ -19,7 +19,7 @@ func (s *MarkSource) Range(ctx context.Context, span past.Span, revision int64) 
 }
 
 // Changes implements [past.Source].
-func (s *MarkSource) Changes(ctx context.Context, key string, from, to int64) iter.Seq2[past.Change, error] {
+func (s *markSource) Changes(ctx context.Context, key string, from, to int64) iter.Seq2[past.Change, error] {
 	return func(yield func(past.Change, error) bool) {
 		for change, err := range s.Source.Changes(ctx, key, from, to) {
 			change.KeyValue = s.show(ctx, change.KeyValue)
@@ -31,7 +31,7 @@ func (s *MarkSource) Changes(ctx context.Context, key string, from, to int64) it
 }
 
 // Newest implements [past.Source].
-func (s *MarkSource) Newest(ctx context.Context, keys []string) (map[string]past.KeyValue, error) {
+func (s *markSource) Newest(ctx context.Context, keys []string) (map[string]past.KeyValue, error) {
 	found, err := s.Source.Newest(ctx, keys)
 	for key, kv := range found {
 		found[key] = s.show(ctx, kv)
@@ -40,7 +40,7 @@ func (s *MarkSource) Newest(ctx context.Context, keys []string) (map[string]past
 }
 
 // GetMany keeps [past.GetAll] fast.
-func (s *MarkSource) GetMany(ctx context.Context, wanted []past.Version) ([]*past.KeyValue, error) {
+func (s *markSource) GetMany(ctx context.Context, wanted []past.Version) ([]*past.KeyValue, error) {
 	found, err := past.GetAll(ctx, s.Source, wanted)
 	for i, kv := range found {
 		if kv != nil {

@@ -1,4 +1,4 @@
-package undelete_test
+package undelete
 
 import (
 	"strings"
@@ -12,11 +12,11 @@ import (
 func TestOutsideOfTheNamespace(t *testing.T) {
 	c := newCluster(t)
 	owner := owned("Namespace", "namespaces/shop")
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("namespaces/other", &corev1.Namespace{ObjectMeta: meta("", "other")})
-	c.put("clusterrolebindings/root", &rbacv1.ClusterRoleBinding{ObjectMeta: meta("", "root", owner)})
-	c.put("rolebindings/other/root", &rbacv1.RoleBinding{ObjectMeta: meta("other", "root", owner)})
-	c.put("rolebindings/shop/mine", &rbacv1.RoleBinding{ObjectMeta: meta("shop", "mine", owner)})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("namespaces/other", &corev1.Namespace{ObjectMeta: metaOf("", "other")})
+	c.put("clusterrolebindings/root", &rbacv1.ClusterRoleBinding{ObjectMeta: metaOf("", "root", owner)})
+	c.put("rolebindings/other/root", &rbacv1.RoleBinding{ObjectMeta: metaOf("other", "root", owner)})
+	c.put("rolebindings/shop/mine", &rbacv1.RoleBinding{ObjectMeta: metaOf("shop", "mine", owner)})
 	c.delete("namespaces/shop", "clusterrolebindings/root", "rolebindings/other/root", "rolebindings/shop/mine")
 	plan := c.plan(shop)
 	want := map[string]string{"clusterrolebindings root": "applies to the whole cluster", "rolebindings other/root": "is in another namespace"}

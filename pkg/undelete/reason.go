@@ -7,56 +7,56 @@ import "fmt"
 
 // An object of the same name exists, and the deleted one's content is not in it, or may not be.
 const (
-	ReasonReplaced       = "it exists again, with other content"
-	ReasonReplacedSealed = "it exists again, and is encrypted, so its content may be another"
+	reasonReplaced       = "it exists again, with other content"
+	reasonReplacedSealed = "it exists again, and is encrypted, so its content may be another"
 )
 
 // An object is encrypted, or its owner is. It comes back if the user names it.
 const (
-	ReasonUndated      = "it is encrypted, and may have belonged to an object that comes back; name it too, or pass --encryption-config"
-	ReasonSealedOwner  = "its owner is encrypted; pass --encryption-config, or name it alone"
-	ReasonSealedLabels = "its labels are encrypted, so --selector can't tell whether you mean it"
+	reasonUndated      = "it is encrypted, and may have belonged to an object that comes back; name it too, or pass --encryption-config"
+	reasonSealedOwner  = "its owner is encrypted; pass --encryption-config, or name it alone"
+	reasonSealedLabels = "its labels are encrypted, so --selector can't tell whether you mean it"
 )
 
-// ReasonSealedGoing means that an object's deletion has not ended, and that its earlier value could not be decrypted.
-const ReasonSealedGoing = "it is encrypted, and a finalizer holds up its deletion"
+// reasonSealedGoing means that an object's deletion has not ended, and that its earlier value could not be decrypted.
+const reasonSealedGoing = "it is encrypted, and a finalizer holds up its deletion"
 
 // An object's stored value would keep the API server from listing its type.
 const (
-	ReasonUnreadable      = "the API server can't read its stored value"
-	ReasonOtherKey        = "it is encrypted with another key than the existing ones, under the same key name"
-	ReasonNeedsUnreadable = "the API server can't read its namespace, its definition or its claim"
+	reasonUnreadable      = "the API server can't read its stored value"
+	reasonOtherKey        = "it is encrypted with another key than the existing ones, under the same key name"
+	reasonNeedsUnreadable = "the API server can't read its namespace, its definition or its claim"
 )
 
-// ReasonUnusedKey means that all existing objects of a resource are encrypted with other keys.
-func ReasonUnusedKey(key, resource string) string {
+// reasonUnusedKey means that all existing objects of a resource are encrypted with other keys.
+func reasonUnusedKey(key, resource string) string {
 	return fmt.Sprintf("it is encrypted by %q, which no other %s use: if the API servers no longer have that key, listing them would fail", key, resource)
 }
 
-// ReasonNoNamespace means that an object's namespace has to come back first.
-func ReasonNoNamespace(name string) string {
+// reasonNoNamespace means that an object's namespace has to come back first.
+func reasonNoNamespace(name string) string {
 	return "namespace " + name + " does not exist, or is being deleted"
 }
 
-// ReasonNoDefinition means that a custom resource's definition has to come back first.
-func ReasonNoDefinition(name string) string {
+// reasonNoDefinition means that a custom resource's definition has to come back first.
+func reasonNoDefinition(name string) string {
 	return "its definition, CRD " + name + ", does not exist"
 }
 
-// ReasonTooLate means that only an earlier moment has the object intact.
-const ReasonTooLate = "it was already being deleted at that moment"
+// reasonTooLate means that only an earlier moment has the object intact.
+const reasonTooLate = "it was already being deleted at that moment"
 
-// ReasonEarlier is TooLate for an object that still exists.
-const ReasonEarlier = "its deletion began earlier, so only an older backup has it intact"
+// reasonEarlier is reasonTooLate for an object that still exists.
+const reasonEarlier = "its deletion began earlier, so only an older backup has it intact"
 
-// ReasonStuck means that the object still exists, and that the history doesn't show how its deletion began.
-const ReasonStuck = "it has been in Terminating for longer than the history goes back"
+// reasonStuck means that the object still exists, and that the history doesn't show how its deletion began.
+const reasonStuck = "it has been in Terminating for longer than the history goes back"
 
-// BegunError means that all chosen objects were already being deleted when the history begins.
-type BegunError struct {
+// begunError means that all chosen objects were already being deleted when the history begins.
+type begunError struct {
 	Keys []string
 	Err  error
 }
 
-func (e *BegunError) Error() string { return e.Err.Error() }
-func (e *BegunError) Unwrap() error { return e.Err }
+func (e *begunError) Error() string { return e.Err.Error() }
+func (e *begunError) Unwrap() error { return e.Err }

@@ -13,10 +13,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// Rehearse tries the objects of a plan in a server-side dry run, and returns those that the API server refuses. It adds
-// notes to the plan about them, and about those that can't be tried. [API.Create] may still succeed with a refused
+// rehearsePlan tries the objects of a plan in a server-side dry run, and returns those that the API server refuses. It adds
+// notes to the plan about them, and about those that can't be tried. [API.createCopies] may still succeed with a refused
 // object, if it depends on another object in the plan.
-func (a API) Rehearse(ctx context.Context, plan *Plan) (refused []Left, err error) {
+func (a API) rehearsePlan(ctx context.Context, plan *Plan) (refused []Left, err error) {
 	objects := slices.Clone(plan.Objects)
 	for _, left := range plan.NewUID {
 		objects = append(objects, left.Object)
@@ -48,18 +48,18 @@ func (a API) Rehearse(ctx context.Context, plan *Plan) (refused []Left, err erro
 }
 
 func (a API) rehearse(ctx context.Context, o Object) error {
-	if o.meta == nil || o.Resource == "ipaddresses" && o.Group == "" { // Create doesn't send these
+	if o.meta == nil || o.Resource == "ipaddresses" && o.Group == "" { // createCopies doesn't send these
 		return nil
 	}
 	object, err := registry.Decode(o.stored.Value)
 	if err != nil || finished(object) {
-		return nil //nolint:nilerr // Create names these, and goes on with the others
+		return nil //nolint:nilerr // createCopies names these, and goes on with the others
 	}
 	client, err := a.resource(object.GroupVersionKind(), object.GetNamespace())
 	if err != nil {
 		return err
 	}
 	clean(object)
-	_, err = client.Create(ctx, object, metav1.CreateOptions{FieldManager: FieldManager, DryRun: []string{metav1.DryRunAll}})
+	_, err = client.Create(ctx, object, metav1.CreateOptions{FieldManager: fieldManager, DryRun: []string{metav1.DryRunAll}})
 	return err
 }

@@ -16,7 +16,7 @@ import (
 // judgeReplaced is judge for an object whose key has another one now. A claim's data may still be on its old volume.
 func (w *world) judgeReplaced(ctx context.Context, o *Object, now past.KeyValue) (*Left, error) {
 	left := o.replaced(now, w.target.Object == o.Object)
-	if o.Group != "" || o.Resource != claimType || left.loss == ReasonReplacedSealed {
+	if o.Group != "" || o.Resource != claimType || left.loss == reasonReplacedSealed {
 		return &left, nil
 	}
 	claim, err := registry.Decode(o.stored.Value)
@@ -27,7 +27,7 @@ func (w *world) judgeReplaced(ctx context.Context, o *Object, now past.KeyValue)
 		if successor, err := registry.Decode(now.Value); err != nil || !isBound(claim) || isBound(successor) {
 			return &left, err
 		}
-		left.Differs, left.loss = append(left.Differs, ".status.phase"), ReasonReplaced // it names the volume, and doesn't get it
+		left.Differs, left.loss = append(left.Differs, ".status.phase"), reasonReplaced // it names the volume, and doesn't get it
 	}
 	volume, _, _ := unstructured.NestedString(claim.Object, "spec", "volumeName")
 	switch obstacle, err := w.judgeClaim(ctx, o, claim); {
@@ -59,11 +59,11 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 	}
 	before, beforeErr := registry.Decode(o.stored.Value)
 	if beforeErr != nil || afterErr != nil {
-		left.loss = ReasonReplacedSealed
+		left.loss = reasonReplacedSealed
 		return left
 	}
 	if o.Group == "" && after.GetKind() == "Node" { // what describes the machine as it is now is no loss
-		KeepState(after, before, true)
+		keepState(after, before, true)
 		before.SetAnnotations(nil)
 		labels := before.GetLabels()
 		for name, value := range after.GetLabels() {
@@ -87,7 +87,7 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 		left.Differs = append(left.Differs, field.Path)
 	}
 	if slices.Sort(left.Differs); len(left.Differs) > 0 {
-		left.loss = ReasonReplaced
+		left.loss = reasonReplaced
 	}
 	return left
 }

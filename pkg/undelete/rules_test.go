@@ -1,4 +1,4 @@
-package undelete_test
+package undelete
 
 import (
 	"context"
@@ -25,7 +25,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // The plan can still run if etcd is compacted while the user reviews it.
@@ -71,18 +70,18 @@ func TestTransactions(t *testing.T) {
 	objects := c.shopObjects()
 	for i := range 200 {
 		path := fmt.Sprintf("serviceaccounts/shop/a%03d", i)
-		c.put(path, &corev1.ServiceAccount{ObjectMeta: meta("shop", path[len("serviceaccounts/shop/"):])})
+		c.put(path, &corev1.ServiceAccount{ObjectMeta: metaOf("shop", path[len("serviceaccounts/shop/"):])})
 		objects[path] = true
 	}
 	for i := range 3 {
 		path := fmt.Sprintf("configmaps/shop/large%d", i)
-		c.put(path, &corev1.ConfigMap{ObjectMeta: meta("shop", path[len("configmaps/shop/"):]), Data: map[string]string{"a": strings.Repeat("a", 900<<10)}})
+		c.put(path, &corev1.ConfigMap{ObjectMeta: metaOf("shop", path[len("configmaps/shop/"):]), Data: map[string]string{"a": strings.Repeat("a", 900<<10)}})
 		objects[path] = true
 	}
 	c.deleteShop(objects)
 	client := &recording{Live: past.Live{Client: c.client}, most: 50}
 	plan := c.plan(shop)
-	done, err := plan.Run(t.Context(), client, nil)
+	done, err := plan.writeToEtcd(t.Context(), client, nil)
 	if err != nil || done.Written != len(plan.Objects) {
 		t.Fatalf("of %d: %+v, %v", len(plan.Objects), done, err)
 	}
@@ -96,17 +95,19 @@ func TestTransactions(t *testing.T) {
 // A claim is written before its volume, which would be reclaimed without it.
 func TestClaimBeforeVolume(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("priorityclasses/owner", &corev1.ConfigMap{ObjectMeta: meta("", "owner")}) // any cluster-scoped owner
-	claim := &corev1.PersistentVolumeClaim{ObjectMeta: meta("shop", "data", owned("PriorityClass", "priorityclasses/owner")), Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "a"}}
-	volume := &corev1.PersistentVolume{ObjectMeta: meta("", "a", owned("PriorityClass", "priorityclasses/owner"))}
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("priorityclasses/owner", &corev1.ConfigMap{ObjectMeta: metaOf("", "owner")}) // any cluster-scoped owner
+	claim := &corev1.PersistentVolumeClaim{
+		ObjectMeta: metaOf("shop", "data", owned("PriorityClass", "priorityclasses/owner")), Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "a"},
+	}
+	volume := &corev1.PersistentVolume{ObjectMeta: metaOf("", "a", owned("PriorityClass", "priorityclasses/owner"))}
 	volume.Spec.ClaimRef = &corev1.ObjectReference{Namespace: "shop", Name: "data", UID: "persistentvolumeclaims/shop/data"}
 	volume.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimDelete
 	c.put("persistentvolumeclaims/shop/data", claim)
 	c.put("persistentvolumes/a", volume)
 	c.delete("priorityclasses/owner", "persistentvolumeclaims/shop/data", "persistentvolumes/a")
 	var order []string
-	for _, o := range c.plan(undelete.NewTarget("/registry", "scheduling.k8s.io", registry.Object{Resource: "priorityclasses", Name: "owner"})).Objects {
+	for _, o := range c.plan(NewTarget("/registry", "scheduling.k8s.io", registry.Object{Resource: "priorityclasses", Name: "owner"})).Objects {
 		order = append(order, o.Resource)
 	}
 	if want := []string{"priorityclasses", "persistentvolumeclaims", "persistentvolumes"}; !slices.Equal(order, want) {
@@ -135,16 +136,16 @@ func TestAddressTakenMeanwhile(t *testing.T) {
 func TestHarmfulMeanwhile(t *testing.T) {
 	c := newCluster(t)
 	c.deleteShop(c.shopObjects())
-	c.put("persistentvolumeclaims/other/data", &corev1.PersistentVolumeClaim{ObjectMeta: meta("other", "data")})
-	disk := &corev1.PersistentVolume{ObjectMeta: meta("", "disk")}
+	c.put("persistentvolumeclaims/other/data", &corev1.PersistentVolumeClaim{ObjectMeta: metaOf("other", "data")})
+	disk := &corev1.PersistentVolume{ObjectMeta: metaOf("", "disk")}
 	disk.Spec.ClaimRef = &corev1.ObjectReference{Namespace: "other", Name: "data", UID: "persistentvolumeclaims/other/data"}
 	disk.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimDelete
 	c.put("persistentvolumes/disk", disk)
 	c.delete("persistentvolumes/disk")
-	plan, volume := c.plan(shop), c.plan(undelete.NewTarget("/registry", "", registry.Object{Resource: "persistentvolumes", Name: "disk"}))
-	c.put("services/specs/other/x", &corev1.Service{ObjectMeta: meta("other", "x"), Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{NodePort: 30080}}}})
+	plan, volume := c.plan(shop), c.plan(NewTarget("/registry", "", registry.Object{Resource: "persistentvolumes", Name: "disk"}))
+	c.put("services/specs/other/x", &corev1.Service{ObjectMeta: metaOf("other", "x"), Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{NodePort: 30080}}}})
 	c.delete("persistentvolumeclaims/other/data")
-	for path, done := range map[string]undelete.Outcome{"services/specs/shop/web": c.run(plan), "persistentvolumes/disk": c.run(volume)} {
+	for path, done := range map[string]Outcome{"services/specs/shop/web": c.run(plan), "persistentvolumes/disk": c.run(volume)} {
 		if c.now()[path] != "" || len(done.Conflict) != 1 || done.Conflict[0].Reason == "" {
 			t.Errorf("%s: %+v", path, done)
 		}
@@ -173,11 +174,11 @@ func TestDeletedMeanwhile(t *testing.T) {
 	objects := c.shopObjects()
 	for i := range 200 {
 		path := fmt.Sprintf("configmaps/shop/c%03d", i)
-		c.put(path, &corev1.ConfigMap{ObjectMeta: meta("shop", path[len("configmaps/shop/"):])})
+		c.put(path, &corev1.ConfigMap{ObjectMeta: metaOf("shop", path[len("configmaps/shop/"):])})
 		objects[path] = true
 	}
 	c.deleteShop(objects)
-	done, err := c.plan(shop).Run(t.Context(), &meddled{past.Live{Client: c.client}, func() { c.delete("namespaces/shop") }}, nil)
+	done, err := c.plan(shop).writeToEtcd(t.Context(), &meddled{past.Live{Client: c.client}, func() { c.delete("namespaces/shop") }}, nil)
 	if err == nil || done.Written > 128 {
 		t.Errorf("got %+v, %v", done, err)
 	}
@@ -216,10 +217,10 @@ func TestPortStaysTaken(t *testing.T) {
 // The plan says what starts again, what was deleted outside of the cluster, and who will refuse requests.
 func TestNotes(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("configmaps/shop/owner", &corev1.ConfigMap{ObjectMeta: meta("shop", "owner")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("configmaps/shop/owner", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "owner")})
 	belongs := func(name string, finalizers ...string) metav1.ObjectMeta {
-		its := meta("shop", name, owned("ConfigMap", "configmaps/shop/owner"))
+		its := metaOf("shop", name, owned("ConfigMap", "configmaps/shop/owner"))
 		its.Finalizers = finalizers
 		return its
 	}
@@ -249,7 +250,7 @@ func TestNotes(t *testing.T) {
 		"jobs/shop/runs", "jobs/shop/done", "cronjobs/shop/nightly", "secrets/shop/a", "secrets/shop/b", "services/specs/shop/front", "validatingwebhookconfigurations/checks")
 
 	got := map[string]string{}
-	for _, note := range c.plan(undelete.NewTarget("/registry", "", registry.Object{Resource: "configmaps", Namespace: "shop", Name: "owner"})).Notes {
+	for _, note := range c.plan(NewTarget("/registry", "", registry.Object{Resource: "configmaps", Namespace: "shop", Name: "owner"})).Notes {
 		var names []string
 		for _, o := range note.Objects {
 			names = append(names, o.Name)
@@ -274,12 +275,15 @@ func TestNotes(t *testing.T) {
 // A finished Job that has a time to live would be deleted as soon as it is back.
 func TestExpiredJob(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
 	ttl := int32(600)
 	job := func(name string, ttl *int32, ended time.Duration) {
 		t.Helper()
 		condition := batchv1.JobCondition{Type: batchv1.JobComplete, Status: corev1.ConditionTrue, LastTransitionTime: metav1.NewTime(time.Now().Add(-ended))}
-		c.put("jobs/shop/"+name, &batchv1.Job{ObjectMeta: meta("shop", name), Spec: batchv1.JobSpec{TTLSecondsAfterFinished: ttl}, Status: batchv1.JobStatus{Conditions: []batchv1.JobCondition{condition}}})
+		c.put("jobs/shop/"+name, &batchv1.Job{
+			ObjectMeta: metaOf("shop", name), Spec: batchv1.JobSpec{TTLSecondsAfterFinished: ttl},
+			Status: batchv1.JobStatus{Conditions: []batchv1.JobCondition{condition}},
+		})
 	}
 	job("expired", &ttl, time.Hour)
 	job("young", &ttl, time.Minute)
@@ -299,11 +303,11 @@ func TestOnlyCollected(t *testing.T) {
 	c.run(plan)
 	c.delete("replicasets/shop/web-1", "configmaps/shop/kube-root-ca.crt", "services/specs/shop/web", "ipaddresses/10.96.0.7")
 	for _, want := range []int{1, 0} {
-		again, err := undelete.PlanFrom(t.Context(), past.Live{Client: c.client}, shop, plan.Revision)
+		again, err := planFrom(t.Context(), past.Live{Client: c.client}, shop, plan.Revision)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again.OnlyCollected(); len(again.Objects) != want || want == 1 && again.Objects[0].Name != "web-1" {
+		if again.keepOnlyCollected(); len(again.Objects) != want || want == 1 && again.Objects[0].Name != "web-1" {
 			t.Errorf("got %+v, want %d", again.Objects, want)
 		}
 		c.delete("deployments/shop/web")
@@ -323,9 +327,9 @@ func (m *countingMapper) ResourceFor(r schema.GroupVersionResource) (schema.Grou
 // Objects that the API server doesn't show afterwards are reported.
 func TestMissing(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("secrets/shop/a", &corev1.Secret{ObjectMeta: meta("shop", "a")})
-	c.put("secrets/shop/b", &corev1.Secret{ObjectMeta: meta("shop", "b")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("secrets/shop/a", &corev1.Secret{ObjectMeta: metaOf("shop", "a")})
+	c.put("secrets/shop/b", &corev1.Secret{ObjectMeta: metaOf("shop", "b")})
 	c.deleteShop(map[string]bool{"secrets/shop/a": true, "secrets/shop/b": true})
 	mapper := apimeta.NewDefaultRESTMapper(nil)
 	mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}, apimeta.RESTScopeRoot)
@@ -335,11 +339,11 @@ func TestMissing(t *testing.T) {
 		t.Fatal(err)
 	}
 	shown := func(kind, namespace, name string) runtime.Object {
-		return &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: kind}, ObjectMeta: meta(namespace, name)}
+		return &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: kind}, ObjectMeta: metaOf(namespace, name)}
 	}
 	client := metadatafake.NewSimpleMetadataClient(scheme, shown("Namespace", "", "shop"), shown("Secret", "shop", "b"))
 	counted := &countingMapper{RESTMapper: mapper}
-	missing, err := c.plan(shop).Missing(t.Context(), client, counted)
+	missing, err := c.plan(shop).missingOnServer(t.Context(), client, counted)
 	if counted.asked != 2 {
 		t.Errorf("2 types were looked up %d times", counted.asked)
 	}
@@ -353,7 +357,7 @@ func TestRecord(t *testing.T) {
 	c := newCluster(t)
 	c.deleteShop(c.shopObjects())
 	client := fake.NewClientset()
-	c.plan(shop).Record(t.Context(), client.CoreV1(), nil)
+	c.plan(shop).recordEvent(t.Context(), client.CoreV1(), nil)
 	list, err := client.CoreV1().Events("default").List(t.Context(), metav1.ListOptions{})
 	if err != nil || len(list.Items) != 1 || list.Items[0].InvolvedObject.Name != "shop" || list.Items[0].InvolvedObject.Kind != "Namespace" || list.Items[0].Source.Component != "kubectl-etcd" {
 		t.Errorf("got %+v, %v", list, err)
@@ -373,18 +377,19 @@ func TestEncrypted(t *testing.T) {
 	for path, value := range c.now() { // as an API server with this configuration would
 		c.putValue(path, string(registrytest.Encrypted(t, "/registry/"+path, []byte(value))))
 	}
-	c.putValue("namespaces/kube-system", string(registrytest.Encrypted(t, "/registry/namespaces/kube-system", registrytest.Stored(t, &corev1.Namespace{ObjectMeta: meta("", "kube-system")}))))
+	c.putValue("namespaces/kube-system", string(registrytest.Encrypted(t, "/registry/namespaces/kube-system",
+		registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metaOf("", "kube-system")}))))
 	c.deleteShop(objects)
-	plan, err := undelete.PlanFrom(t.Context(), source, shop, 0)
+	plan, err := planFrom(t.Context(), source, shop, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	client := struct {
 		past.Source
-		undelete.Writer
+		Writer
 	}{source, past.Live{Client: c.client}}
 	for range 2 { // and once more, as after an interruption
-		if done, err := plan.Run(t.Context(), client, nil); err != nil || len(done.Conflict) != 0 {
+		if done, err := plan.writeToEtcd(t.Context(), client, nil); err != nil || len(done.Conflict) != 0 {
 			t.Fatalf("got %+v, %v", done, err)
 		}
 	}
@@ -403,12 +408,13 @@ func TestRotatedKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
 	c.putValue("secrets/other/s", "k8s:enc:aesgcm:v1:key2:x")
-	c.putValue("secrets/shop/s", string(registrytest.Encrypted(t, "/registry/secrets/shop/s", registrytest.Stored(t, &corev1.Secret{ObjectMeta: meta("shop", "s")}))))
+	c.putValue("secrets/shop/s", string(registrytest.Encrypted(t, "/registry/secrets/shop/s",
+		registrytest.Stored(t, &corev1.Secret{ObjectMeta: metaOf("shop", "s")}))))
 	c.delete("secrets/shop/s")
-	secret := undelete.NewTarget("/registry", "", registry.Object{Resource: "secrets", Namespace: "shop", Name: "s"})
-	plan, err := undelete.PlanFrom(t.Context(), past.Decrypt(past.Live{Client: c.client}, keys), secret, 0)
+	secret := NewTarget("/registry", "", registry.Object{Resource: "secrets", Namespace: "shop", Name: "s"})
+	plan, err := planFrom(t.Context(), past.Decrypt(past.Live{Client: c.client}, keys), secret, 0)
 	if err != nil || len(plan.Objects) != 0 || len(plan.NewUID) != 1 {
 		t.Errorf("got %+v, %v", plan, err)
 	}

@@ -1,294 +1,149 @@
 package undelete
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"path"
 	"slices"
-	"time"
+	"strings"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// Limits of one transaction. etcd's defaults are 128 operations and 1.5 MiB.
+// Result is what an undelete has done.
+type Result struct {
+	Plan    *Plan    `json:"plan"`
+	Outcome *Outcome `json:"outcome,omitempty"` // nil if there was nothing to write
+	// DeletedAgain were written, and are missing at the end of the check.
+	DeletedAgain []Object `json:"deletedAgain,omitempty"`
+	// Missing are the objects that are not back. A dry run has none, and no Verdict.
+	Verdict Verdict `json:"result,omitempty"`
+	Missing []Left  `json:"missing,omitempty"`
+	// UnreadFiles are the errors of the manifests that can't be read. Their objects may be missing.
+	UnreadFiles []string `json:"unreadFiles,omitempty"`
+}
+
+// Verdict says whether all is back.
+type Verdict string
+
+// The verdicts.
 const (
-	maxKeys  = 128
-	maxBytes = 1 << 20
+	OK         Verdict = "ok"
+	Incomplete Verdict = "incomplete"
+	NotChecked Verdict = "not checked" // the user has ended the check
 )
 
-// pause is the time between two transactions. The garbage collector has to see an owner before its dependents, or it
-// deletes them.
-const pause = 200 * time.Millisecond
-
-// Etcd is a running etcd, for example [past.Live].
-type Etcd interface {
-	past.Source
-	Writer
-}
-
-// Writer writes keys to etcd. Its methods are those of [etcd.Client].
-type Writer interface {
-	Create(ctx context.Context, kvs []etcd.KeyValue) (revision int64, err error)
-	Rewrite(ctx context.Context, kv etcd.KeyValue, revision int64) error
-}
-
-// Outcome is what was written.
-type Outcome struct {
-	Written  int           `json:"written"`
-	Conflict []Left        `json:"conflicts,omitempty"` // someone else created these in the meantime
-	Took     time.Duration `json:"-"`
-}
-
-// Run writes the objects back. It never overwrites an existing object. If it is interrupted, run the same plan or a new
-// one to write the rest. It writes custom resources only when all servers serve them.
-func (p *Plan) Run(ctx context.Context, client Etcd, servers Servers) (Outcome, error) {
-	began := time.Now()
-	var done Outcome
-	if err := p.Cancel(ctx, client); err != nil {
-		return done, err
+// Run brings back the objects of a plan of [Prepare], and checks that they stay. It never overwrites an existing object, and
+// writes nothing in a dry run. There is an error if something stays deleted. The result is nil only if it is not known what
+// came back.
+func Run(ctx context.Context, plan *Plan) (*Result, error) {
+	u := plan.undeleter
+	result := &Result{Plan: plan, UnreadFiles: u.UnreadFiles}
+	if u.DryRun {
+		return result, nil
 	}
-	for rest := p.Objects; len(rest) > 0; {
-		size := batch(rest)
-		if done.Written > 0 {
-			if err := deadline.Sleep(ctx, pause); err != nil {
-				return done, err
-			}
-		}
-		if servers != nil && rest[0].guards() { // without API servers, it is not known that anything starts Pods
-			p.awaitServers(ctx, client, rest[:size])
-		}
-		before := done
-		err := Retry(ctx, p.Say, func() error {
-			done = before
-			if err := p.unwanted(ctx, client, len(p.Objects)-len(rest)); err != nil {
-				return err
-			}
-			return done.write(ctx, client, p.Target, rest[:size])
-		})
-		if err != nil {
-			return done, err
-		}
-		if rest[0].Resource == crds {
-			if err := servers.Serve(ctx, rest[:size]); err != nil {
-				return done, err
-			}
-		}
-		rest = rest[size:]
-	}
-	if err := Retry(ctx, p.Say, func() error { return p.takePorts(ctx, client) }); err != nil {
-		return done, err
-	}
-	done.Took = time.Since(began)
-	return done, nil
-}
-
-// Retry calls do until it succeeds, and reports each failure. A new plan may come too late: by now etcd may have
-// compacted the data that this plan has in memory. Retry gives up if ctx ends, or if waiting can't help.
-func Retry(ctx context.Context, say func(string), do func() error) error {
-	for said := ""; ; {
-		err := do()
-		if err == nil || ctx.Err() != nil || errors.Is(err, ErrTerminating) || errors.Is(err, ErrGone) || errors.Is(err, etcd.ErrTooLarge) {
-			return err
-		}
-		if text := err.Error(); text != said && say != nil {
-			say(text + "\nTrying again every second. Don't stop this command: etcd may have forgotten the deleted objects by now")
-			said = text
-		}
-		if err := deadline.Sleep(ctx, time.Second); err != nil {
-			return err
-		}
-	}
-}
-
-// unwanted returns an error if the target, or a namespace being written to, has been deleted since the plan was made:
-// objects written to a terminating namespace may outlive it. written is the number of objects at the start of the plan
-// that have already been written.
-func (p *Plan) unwanted(ctx context.Context, client Etcd, written int) error {
-	keys := map[string]bool{} // true if the key must exist
-	for _, o := range p.Objects[written:] {
-		if o.Namespace != "" {
-			keys[registry.Key(p.Target.prefix, "", registry.Object{Resource: namespaces, Name: o.Namespace})] = true
-		}
-	}
-	for i, o := range p.Objects {
-		if p.Target.Is(o.Object) || keys[o.stored.Key] {
-			keys[o.stored.Key] = keys[o.stored.Key] && i < written // otherwise the key has yet to be restored itself
-		}
-	}
-	now, err := client.Newest(ctx, slices.Sorted(maps.Keys(keys)))
-	if err != nil {
-		return err
-	}
-	for key, needed := range keys {
-		kv, exists := now[key]
-		if !exists && needed {
-			return fmt.Errorf("namespace %s: %w", path.Base(key), ErrGone)
-		}
-		if object, err := registry.Metadata(kv.Value); exists && err == nil && object.DeletionTimestamp != nil {
-			return fmt.Errorf("%w: %s", ErrTerminating, object.Name)
-		}
-	}
-	return nil
-}
-
-// batch returns how many of the first objects to write in one transaction. Definitions and guards are written
-// separately. A Service is written together with its IP addresses, which come before it, so that no other Service can get them.
-func batch(objects []Object) int {
-	size := 0
-	for i, o := range objects {
-		if (o.Resource == crds) != (objects[0].Resource == crds) || o.guards() != objects[0].guards() {
-			return i
-		}
-		size += len(o.stored.Key) + len(o.stored.Value)
-		if i == maxKeys || i > 0 && size > maxBytes {
-			for i > 1 && objects[i-1].Resource == "ipaddresses" {
-				i--
-			}
-			return i
-		}
-	}
-	return len(objects)
-}
-
-// write writes objects in one transaction, skipping those that someone else has since created or that would do harm
-// now.
-func (d *Outcome) write(ctx context.Context, client Etcd, target Target, objects []Object) error {
-	objects, err := d.harmless(ctx, client, target, objects)
-	count := len(objects)
-	objects = slices.DeleteFunc(objects, func(o Object) bool { return o.Held != "" }) // Cancel has brought these back
-	if d.Written += count - len(objects); err != nil || len(objects) == 0 {
-		return err
-	}
-	kvs := make([]etcd.KeyValue, 0, len(objects))
-	for _, o := range objects {
-		kvs = append(kvs, o.stored.Stored())
-	}
-	revision, err := client.Create(ctx, kvs)
-	switch {
-	case errors.Is(err, etcd.ErrTooLarge) && len(objects) > 1:
-		half := len(objects) / 2
-		if err := d.write(ctx, client, target, objects[:half]); err != nil {
-			return err
-		}
-		return d.write(ctx, client, target, objects[half:])
-	case err != nil:
-		return err
-	case revision != 0:
-		d.Written += len(objects)
-		written := make([]past.KeyValue, len(kvs))
-		for i, kv := range kvs {
-			written[i] = past.KeyValue{Key: kv.Key, Value: kv.Value, CreateRevision: revision}
-		}
-		return touch(ctx, client, written)
-	}
-	keys := make([]string, len(kvs))
-	for i, kv := range kvs {
-		keys[i] = kv.Key
-	}
-	now, err := client.Newest(ctx, keys)
-	if err != nil {
-		return err
-	}
-	var missing []Object
-	var written []past.KeyValue // they exist, because an undelete was interrupted or an answer was lost
-	for _, o := range objects {
-		kv, exists := now[o.stored.Key]
-		switch {
-		case !exists:
-			missing = append(missing, o)
-		case !o.is(kv):
-			d.Conflict = append(d.Conflict, o.replaced(kv, false))
-		default:
-			d.Written++
-			written = append(written, kv)
-		}
-	}
-	if err := touch(ctx, client, written); err != nil {
-		return err
-	}
-	missing = slices.DeleteFunc(missing, func(o Object) bool {
-		address := d.takenFrom(o)
-		if address != "" {
-			d.Conflict = append(d.Conflict, Left{Object: o, Reason: "its IP " + address + " belongs to another Service now"})
-		}
-		return address != ""
-	})
-	return d.write(ctx, client, target, missing)
-}
-
-// harmless leaves out objects that were safe to write when the plan was made, but no longer are: a Service whose IP or
-// port was reassigned, and a volume whose claim was deleted.
-func (d *Outcome) harmless(ctx context.Context, client Etcd, target Target, objects []Object) ([]Object, error) {
-	w := &world{source: client, target: target, back: map[registry.Object]*Object{}}
-	for i := range objects {
-		w.back[objects[i].Object] = &objects[i]
-	}
-	var taken map[string]string
-	harmful := map[string]bool{}
-	for _, o := range objects {
-		if o.Group != "" || o.Held != "" || o.Resource != "services" && o.Resource != "persistentvolumes" {
-			continue
-		}
-		var left *Left
-		object, err := registry.Decode(o.stored.Value)
-		switch {
-		case err != nil:
-		case o.Resource == "persistentvolumes":
-			left, err = w.judgeVolume(ctx, object)
-		default:
-			if taken == nil {
-				taken, err = w.servicesNow(ctx)
-			}
-			left = judgeService(object, taken)
-		}
-		if err != nil {
+	if plan.Writes() {
+		if err := u.bringBack(ctx, plan, result); err != nil {
 			return nil, err
 		}
-		if left != nil {
-			harmful[o.stored.Key] = true
-			d.Conflict = append(d.Conflict, Left{Object: o, Reason: left.Reason})
-		}
 	}
-	return slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return harmful[o.stored.Key] || harmful[o.service] }), nil
+	done := *cmp.Or(result.Outcome, &Outcome{})
+	result.Missing = plan.StillDeleted(done)
+	for _, o := range result.DeletedAgain {
+		result.Missing = append(result.Missing, Left{Object: o, Reason: "it was deleted again"})
+	}
+	u.incomplete = len(result.Missing) > 0
+	switch {
+	case u.incomplete || len(result.UnreadFiles) > 0:
+		result.Verdict = Incomplete
+	case u.unchecked:
+		result.Verdict = NotChecked
+	default:
+		result.Verdict = OK
+	}
+	err := u.explainDeletedAgain(result.DeletedAgain)
+	if u.unchecked {
+		err = ctx.Err()
+	}
+	return result, errors.Join(err, u.stillDeleted(plan, done))
 }
 
-// takenFrom returns a Service's IP if it has since been assigned to another Service, and "" otherwise.
-func (d *Outcome) takenFrom(o Object) string {
-	if o.Resource != "services" || o.Group != "" {
-		return ""
-	}
-	service, err := registry.Decode(o.stored.Value)
+// bringBack writes the objects and checks them. It fills in what happened.
+func (u *undeleter) bringBack(ctx context.Context, plan *Plan, result *Result) error {
+	servers, err := u.Clients.Servers()
 	if err != nil {
-		return ""
+		return err
 	}
-	for _, conflict := range d.Conflict {
-		if conflict.Resource == "ipaddresses" && slices.Contains(uses(service), "IP "+conflict.Name) {
-			return conflict.Name
-		}
+	run := &writeRun{
+		planner: u.planner(), Plan: plan, Mode: u.mode, Core: u.core, API: u.Clients.API, Servers: servers, Early: u.Early, Report: u.report, Log: u.Log,
 	}
-	return ""
-}
-
-// touch rewrites each key individually, unless it has been modified since it was created. Objects of one resource that
-// share a revision get lost in watch caches: a cache announces the revision after the first of them, and a client that
-// lists at that moment never sees the rest (k8s.io/apiserver pkg/storage/cacher/watch_cache.go).
-func touch(ctx context.Context, client Etcd, kvs []past.KeyValue) error {
-	var group errgroup.Group
-	group.SetLimit(16)
-	for _, kv := range kvs {
-		group.Go(func() error {
-			return client.Rewrite(ctx, kv.Stored(), kv.CreateRevision)
-		})
+	outcome, err := run.Write(ctx)
+	if err != nil {
+		return u.explainWrite(ctx, err)
 	}
-	if err := group.Wait(); err != nil {
-		return fmt.Errorf("the objects are back, but clients may not see all of them yet: %w", err)
+	u.written, u.incomplete = true, true // until the check shows otherwise
+	planned := *plan                     // the check changes its objects
+	err = run.Check(ctx, u.Check, u.Clients.Metadata)
+	planned.Left = plan.Left
+	result.Plan, result.Outcome = &planned, &outcome
+	if harm, ok := errors.AsType[*harmError](err); ok {
+		return u.explainHarm(ctx, harm)
+	}
+	if deleted, ok := errors.AsType[*deletedError](err); ok {
+		result.DeletedAgain = deleted.Objects
+	} else if err != nil {
+		u.nameRest()
+		unknown := fmt.Errorf("the objects were written, but it is not known whether they have stayed: %w", err)
+		return command.WithHint(unknown, "bring back what is missing: %s", u.same())
 	}
 	return nil
 }
+
+// explainWrite adds the next step to the error of a write.
+func (u *undeleter) explainWrite(ctx context.Context, err error) error {
+	if harm, ok := errors.AsType[*harmError](err); ok {
+		return u.explainHarm(ctx, harm)
+	}
+	partial, ok := errors.AsType[*writeError](err)
+	if !ok {
+		return err
+	}
+	u.nameRest()
+	if ctx.Err() != nil { // the error and its hint are not shown then
+		u.notice("note: some of the objects may be back; bring back the rest: %s", u.same())
+	}
+	return command.WithHint(partial.Err, "bring back the rest: %s", u.same())
+}
+
+// explainHarm says how to remove by hand what could not be taken back.
+func (u *undeleter) explainHarm(ctx context.Context, harm *harmError) error {
+	lines := []string{"remove it now, with etcdctl's flags for this etcd:"}
+	for _, key := range harm.Keys {
+		lines = append(lines, "  "+command.Join([]string{"etcdctl", "del", key}))
+	}
+	if ctx.Err() != nil { // the error and its hint are not shown then
+		u.User.Warn(warning.Advisory("%v", harm))
+		for _, line := range lines {
+			u.noticeLine(line)
+		}
+	}
+	return command.WithHint(harm, "%s", strings.Join(lines, "\n"))
+}
+
+// explainDeletedAgain returns the error for objects that were missing at the end of the check, or nil if there are none.
+func (u *undeleter) explainDeletedAgain(objects []Object) error {
+	if len(objects) == 0 {
+		return nil
+	}
+	var hints []command.Text
+	if u.Flags.EncryptionConfig == "" && slices.ContainsFunc(objects, func(o Object) bool { return o.Kind == "" }) { // its owner may be gone
+		hints = append(hints, u.ownersHint())
+	}
+	hints = append(hints, command.Textf("unless they were deleted on purpose, %s; then run this again: %s", restartCollector, u.same()))
+	return command.WithHints(fmt.Errorf("%w: %s", &deletedError{objects}, NameSome(objects)), hints...)
+}
+
+const restartCollector = "restart the leading kube-controller-manager: see which one leads with kubectl get lease kube-controller-manager -n kube-system, " +
+	"and on that node run crictl stop $(crictl ps -q --name kube-controller-manager)"

@@ -45,7 +45,7 @@ const near = 1000
 
 // moments chooses the objects of a target's Selector, and groups them by the revision at which they are read, the oldest
 // first.
-func (k *Kept) moments(ctx context.Context, now past.Source) (moments []moment, err error) {
+func (k *keptObjects) moments(ctx context.Context, now past.Source) (moments []moment, err error) {
 	target := k.Target
 	chosen, err := k.selected(ctx, now)
 	if err != nil {
@@ -77,11 +77,11 @@ func (k *Kept) moments(ctx context.Context, now past.Source) (moments []moment, 
 		left := Left{Object: Object{Object: o}}
 		switch kv, exists := exist[key]; {
 		case !exists && chosen.begun[key]:
-			left.Reason = ReasonTooLate
+			left.Reason = reasonTooLate
 		case !exists, !chosen.begun[key] && deletedAt(&kv) != nil:
-			left.Reason = ReasonSealedLabels
+			left.Reason = reasonSealedLabels
 		case deletedAt(&kv) != nil:
-			left.Reason = ReasonStuck
+			left.Reason = reasonStuck
 		default:
 			continue
 		}
@@ -105,7 +105,7 @@ type selection struct {
 
 // deletions returns the most recent deletion of each object of the target's type. What a backup has at its end counts as
 // deleted after it. If the running etcd still has that object, the deletion of the one before it counts too.
-func (k *Kept) deletions(ctx context.Context, now past.Source) (all []deleted, err error) {
+func (k *keptObjects) deletions(ctx context.Context, now past.Source) (all []deleted, err error) {
 	add := func(found map[string]*past.Deletion, err error) ([]deleted, error) {
 		for _, key := range slices.Sorted(maps.Keys(found)) {
 			if o, ok := k.Target.parse(key); ok {
@@ -138,7 +138,7 @@ func (k *Kept) deletions(ctx context.Context, now past.Source) (all []deleted, e
 }
 
 // selected applies the target's Selector.
-func (k *Kept) selected(ctx context.Context, now past.Source) (s selection, err error) {
+func (k *keptObjects) selected(ctx context.Context, now past.Source) (s selection, err error) {
 	target, selector := k.Target, k.Target.Selector
 	deletions, err := k.deletions(ctx, now)
 	if err != nil {
@@ -167,7 +167,7 @@ func (k *Kept) selected(ctx context.Context, now past.Source) (s selection, err 
 	case len(s.found) == 0 && len(s.unknown) > len(s.begun):
 		return s, fmt.Errorf("%w, so --selector can't read its labels", registry.ErrEncrypted)
 	case len(s.found) == 0 && len(s.begun) > 0:
-		return s, &BegunError{Keys: s.unknown, Err: notDeleted(ctx, k.Then, target, k.At)}
+		return s, &begunError{Keys: s.unknown, Err: notDeleted(ctx, k.Then, target, k.At)}
 	case len(s.found) == 0:
 		return s, notDeleted(ctx, k.Then, target, k.At)
 	}

@@ -1,4 +1,4 @@
-package undelete_test
+package undelete
 
 import (
 	"errors"
@@ -15,32 +15,30 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // deployment creates a labeled Deployment and its dependents.
 func (c *cluster) deployment(name, app string) (paths []string) {
 	c.Helper()
-	web := &appsv1.Deployment{ObjectMeta: meta("shop", name)}
+	web := &appsv1.Deployment{ObjectMeta: metaOf("shop", name)}
 	web.Labels = map[string]string{"app": app}
 	path, owns := "deployments/shop/"+name, "replicasets/shop/"+name+"-1"
 	c.put(path, web)
-	c.put(owns, &appsv1.ReplicaSet{ObjectMeta: meta("shop", name+"-1", owned("Deployment", path))})
+	c.put(owns, &appsv1.ReplicaSet{ObjectMeta: metaOf("shop", name+"-1", owned("Deployment", path))})
 	return []string{path, owns}
 }
 
-func (c *cluster) planSelected(target undelete.Target, selector undelete.Selector, revision int64) (*undelete.Plan, error) {
+func (c *cluster) planSelected(target Target, selector Selector, revision int64) (*Plan, error) {
 	target.Selector = selector
-	live := past.Live{Client: c.client}
-	return undelete.PlanSelected(c.Context(), live, live, target, revision)
+	return planFrom(c.Context(), past.Live{Client: c.client}, target, revision)
 }
 
 // Labels select objects as they were before their own deletions, with their dependents. Existing objects are left
 // alone.
 func TestSelected(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("namespaces/other", &corev1.Namespace{ObjectMeta: meta("", "other")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("namespaces/other", &corev1.Namespace{ObjectMeta: metaOf("", "other")})
 	want := map[string]bool{}
 	back := func(paths []string, back bool) {
 		for _, path := range paths {
@@ -54,7 +52,7 @@ func TestSelected(t *testing.T) {
 	short := c.deployment("short", "web") // exists neither in the beginning nor now
 	c.delete(short...)
 	second = append(second, c.deployment("second", "web")...) // somebody changed it after the first was deleted
-	c.put("replicasets/shop/second-2", &appsv1.ReplicaSet{ObjectMeta: meta("shop", "second-2", owned("Deployment", "deployments/shop/second"))})
+	c.put("replicasets/shop/second-2", &appsv1.ReplicaSet{ObjectMeta: metaOf("shop", "second-2", owned("Deployment", "deployments/shop/second"))})
 	second = append(second, "replicasets/shop/second-2")
 	before, err := c.raw.Get(t.Context(), "x")
 	if err != nil {
@@ -67,21 +65,21 @@ func TestSelected(t *testing.T) {
 	back(slices.Concat(first, second, short), true)
 	back(db, false)
 
-	deployments := undelete.NewTarget("/registry", "apps", registry.Object{Resource: "deployments", Namespace: "shop"})
+	deployments := NewTarget("/registry", "apps", registry.Object{Resource: "deployments", Namespace: "shop"})
 	web, err := labels.Parse("app=web")
 	if err != nil {
 		t.Fatal(err)
 	}
-	old, err := c.planSelected(deployments, undelete.Selector{Labels: web}, before.Header.Revision)
+	old, err := c.planSelected(deployments, Selector{Labels: web}, before.Header.Revision)
 	if err != nil || len(old.Objects) != 3 {
 		t.Errorf("as it was before the last ones were deleted: %+v, %v", old, err)
 	}
-	for _, selector := range []undelete.Selector{{Labels: labels.SelectorFromSet(labels.Set{"app": "none"})}, {Names: []string{"first", "none"}}} {
+	for _, selector := range []Selector{{Labels: labels.SelectorFromSet(labels.Set{"app": "none"})}, {Names: []string{"first", "none"}}} {
 		if _, err := c.planSelected(deployments, selector, 0); !errors.Is(err, past.ErrNotDeleted) || !strings.Contains(err.Error(), "since revision 1") {
 			t.Errorf("%s: %v", selector, err)
 		}
 	}
-	plan, err := c.planSelected(deployments, undelete.Selector{Labels: web}, 0)
+	plan, err := c.planSelected(deployments, Selector{Labels: web}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,8 +96,9 @@ func TestSelected(t *testing.T) {
 
 	c.delete(first...)
 	c.delete(second[0])
-	everywhere := undelete.NewTarget("/registry", "apps", registry.Object{Resource: "deployments"})
-	if plan, err = c.planSelected(everywhere, undelete.Selector{Names: []string{"first", "second"}}, 0); err != nil || len(plan.Objects) != 3 {
+	everywhere := NewTarget("/registry", "apps", registry.Object{Resource: "deployments"})
+	plan, err = c.planSelected(everywhere, Selector{Names: []string{"first", "second"}}, 0)
+	if err != nil || len(plan.Objects) != 3 {
 		t.Errorf("by their names: %+v, %v", plan, err)
 	}
 }
@@ -108,14 +107,14 @@ func TestSelected(t *testing.T) {
 func TestSelectedNamespaces(t *testing.T) {
 	c := newCluster(t)
 	for _, name := range []string{"a", "b"} {
-		c.put("namespaces/"+name, &corev1.Namespace{ObjectMeta: meta("", name)})
-		c.put("configmaps/"+name+"/settings", &corev1.ConfigMap{ObjectMeta: meta(name, "settings")})
+		c.put("namespaces/"+name, &corev1.Namespace{ObjectMeta: metaOf("", name)})
+		c.put("configmaps/"+name+"/settings", &corev1.ConfigMap{ObjectMeta: metaOf(name, "settings")})
 	}
 	c.delete("namespaces/a", "configmaps/a/settings")
-	c.put("configmaps/b/settings", &corev1.ConfigMap{ObjectMeta: meta("b", "settings"), Data: map[string]string{"color": "green"}})
-	c.put("configmaps/b/new", &corev1.ConfigMap{ObjectMeta: meta("b", "new")})
+	c.put("configmaps/b/settings", &corev1.ConfigMap{ObjectMeta: metaOf("b", "settings"), Data: map[string]string{"color": "green"}})
+	c.put("configmaps/b/new", &corev1.ConfigMap{ObjectMeta: metaOf("b", "new")})
 	c.delete("namespaces/b", "configmaps/b/settings", "configmaps/b/new")
-	plan, err := c.planSelected(undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces"}), undelete.Selector{Names: []string{"a", "b"}}, 0)
+	plan, err := c.planSelected(NewTarget("/registry", "", registry.Object{Resource: "namespaces"}), Selector{Names: []string{"a", "b"}}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,8 +150,8 @@ func TestChecked(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t)
-			c.put("namespaces/a", &corev1.Namespace{ObjectMeta: meta("", "a")})
-			c.put("namespaces/b", &corev1.Namespace{ObjectMeta: meta("", "b")})
+			c.put("namespaces/a", &corev1.Namespace{ObjectMeta: metaOf("", "a")})
+			c.put("namespaces/b", &corev1.Namespace{ObjectMeta: metaOf("", "b")})
 			definition := custom("apiextensions.k8s.io/v1", "CustomResourceDefinition", "", "widgets.example.com")
 			definition.Object["status"] = map[string]any{"storedVersions": []any{"v1"}}
 			definition.Object["spec"] = map[string]any{"versions": []any{
@@ -174,7 +173,7 @@ func TestChecked(t *testing.T) {
 			}
 			c.delete("apiextensions.k8s.io/customresourcedefinitions/widgets.example.com")
 			c.delete(slices.Collect(maps.Keys(test.objects))...)
-			plan := c.plan(undelete.NewTarget("/registry", "apiextensions.k8s.io", registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"}))
+			plan := c.plan(NewTarget("/registry", "apiextensions.k8s.io", registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"}))
 			if plan.Checked != test.want || len(plan.Objects) != len(test.objects)+1 {
 				t.Errorf("of %d objects %d are checked, want %d", len(plan.Objects), plan.Checked, test.want)
 			}
@@ -185,20 +184,20 @@ func TestChecked(t *testing.T) {
 // If only some Secrets are encrypted, labels find the others, and the plan names those that it can't judge.
 func TestSelectedNamesWhatIsEncrypted(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	plain := &corev1.Secret{ObjectMeta: meta("shop", "plain")}
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	plain := &corev1.Secret{ObjectMeta: metaOf("shop", "plain")}
 	plain.Labels = map[string]string{"app": "web"}
 	c.put("secrets/shop/plain", plain)
 	c.putValue("secrets/shop/gone", sealed+"1")
 	c.putValue("secrets/shop/again", sealed+"2")
 	c.delete("secrets/shop/plain", "secrets/shop/gone", "secrets/shop/again")
 	c.putValue("secrets/shop/again", sealed+"3")
-	secrets := undelete.NewTarget("/registry", "", registry.Object{Resource: "secrets", Namespace: "shop"})
-	plan, err := c.planSelected(secrets, undelete.Selector{Labels: labels.SelectorFromSet(plain.Labels)}, 0)
+	secrets := NewTarget("/registry", "", registry.Object{Resource: "secrets", Namespace: "shop"})
+	plan, err := c.planSelected(secrets, Selector{Labels: labels.SelectorFromSet(plain.Labels)}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if left := plan.StillDeleted(undelete.Outcome{}); len(plan.NewUID) != 1 || len(left) != 1 || left[0].Name != "gone" {
+	if left := plan.StillDeleted(Outcome{}); len(plan.NewUID) != 1 || len(left) != 1 || left[0].Name != "gone" {
 		t.Errorf("%v come back and %v stay deleted, want plain and gone", plan.NewUID, left)
 	}
 }

@@ -15,12 +15,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// Add adds the objects of a later plan, so that [Plan.Missing] checks them too, and those that it finds still being deleted
+// merge adds the objects of a later plan, so that [Plan.missingOnServer] checks them too, and those that it finds still being deleted
 // or lost with an encrypted owner.
-func (p *Plan) Add(other *Plan) {
+func (p *Plan) merge(other *Plan) {
 	for _, left := range other.Left {
 		isKnown := func(known Left) bool { return known.Object.Object == left.Object.Object }
-		if (left.Reason == stillGoing || left.Reason == ReasonSealedOwner) && !slices.ContainsFunc(p.Left, isKnown) {
+		if (left.Reason == stillGoing || left.Reason == reasonSealedOwner) && !slices.ContainsFunc(p.Left, isKnown) {
 			p.Left = append(p.Left, left)
 		}
 	}
@@ -32,22 +32,12 @@ func (p *Plan) Add(other *Plan) {
 	}
 }
 
-// Part returns a plan for some of the objects. It reads nothing, so it works after etcd has forgotten them.
-func (p *Plan) Part(objects []Object) *Plan {
-	sorted := slices.SortedFunc(slices.Values(objects), func(a, b Object) int { return inOrder(&a, &b) })
-	kept := Kept{Target: p.Target, Then: p.kept.Then, Revision: p.kept.Revision, At: p.Revision, guessed: p.kept.guessed}
-	for _, o := range sorted {
-		kept.Values = append(kept.Values, o.stored.KeyValue)
-	}
-	return &Plan{Target: p.Target, Revision: p.Revision, Objects: sorted, kept: kept}
-}
-
-// OnlyCollected keeps only the objects that the garbage collector deleted by mistake: those whose owners exist. The
+// keepOnlyCollected keeps only the objects that the garbage collector deleted by mistake: those whose owners exist. The
 // others were deleted on purpose. An encrypted object may have an owner.
-func (p *Plan) OnlyCollected() {
+func (p *Plan) keepOnlyCollected() {
 	gone, collected := map[types.UID]bool{}, map[string]bool{}
 	for _, o := range p.Objects { // owners first
-		if o.opaque() && !p.Target.IsRoot(o) || slices.ContainsFunc(o.owners(), func(owner metav1.OwnerReference) bool { return !gone[owner.UID] }) {
+		if o.opaque() && !p.Target.isRoot(o) || slices.ContainsFunc(o.owners(), func(owner metav1.OwnerReference) bool { return !gone[owner.UID] }) {
 			collected[o.stored.Key] = true
 		} else {
 			gone[o.UID] = true
@@ -66,8 +56,8 @@ func (o Object) holdsData() bool {
 	return slices.Contains([]string{"secrets", "configmaps", "persistentvolumeclaims"}, o.Resource)
 }
 
-// Missing returns the plan's objects that the API server doesn't have, or is deleting, and those whose data was replaced.
-func (p *Plan) Missing(ctx context.Context, client metadata.Interface, mapper meta.RESTMapper) ([]Object, error) {
+// missingOnServer returns the plan's objects that the API server doesn't have, or is deleting, and those whose data was replaced.
+func (p *Plan) missingOnServer(ctx context.Context, client metadata.Interface, mapper meta.RESTMapper) ([]Object, error) {
 	type place struct {
 		resource  schema.GroupVersionResource
 		namespace string
@@ -118,8 +108,8 @@ func (p *Plan) Missing(ctx context.Context, client metadata.Interface, mapper me
 	return missing, nil
 }
 
-// MissingIn is [Plan.Missing] without an API server.
-func (p *Plan) MissingIn(ctx context.Context, s past.Source) ([]Object, error) {
+// missingIn is [Plan.missingOnServer] without an API server.
+func (p *Plan) missingIn(ctx context.Context, s past.Source) ([]Object, error) {
 	keys := make([]string, len(p.Objects))
 	for i, o := range p.Objects {
 		keys[i] = o.stored.Key

@@ -1,7 +1,6 @@
-package undelete_test
+package undelete
 
 import (
-	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // outdated learns of Widgets when it is reset.
@@ -23,8 +21,8 @@ func (o outdated) Reset() {
 }
 
 func TestMissingOfATypeThatHasComeBack(t *testing.T) {
-	plan := undelete.Plan{Objects: []undelete.Object{{Object: registry.Object{Group: "example.com", Resource: "widgets", Name: "one"}}}}
-	missing, err := plan.Missing(t.Context(), fake.NewSimpleMetadataClient(fake.NewTestScheme()), outdated{apimeta.NewDefaultRESTMapper(nil)})
+	plan := Plan{Objects: []Object{{Object: registry.Object{Group: "example.com", Resource: "widgets", Name: "one"}}}}
+	missing, err := plan.missingOnServer(t.Context(), fake.NewSimpleMetadataClient(fake.NewTestScheme()), outdated{apimeta.NewDefaultRESTMapper(nil)})
 	if err != nil || len(missing) != 1 {
 		t.Errorf("missing: %v, %v", missing, err)
 	}
@@ -32,15 +30,15 @@ func TestMissingOfATypeThatHasComeBack(t *testing.T) {
 
 // An operator that makes a new Secret during the check has not kept the old password.
 func TestReplacedSecretHasNotStayed(t *testing.T) {
-	c, secret := newCluster(t), meta("shop", "a")
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+	c, secret := newCluster(t), metaOf("shop", "a")
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
 	c.put("secrets/shop/a", &corev1.Secret{ObjectMeta: secret})
 	c.deleteShop(map[string]bool{"secrets/shop/a": true})
 	plan := c.plan(shop)
 	c.run(plan)
 	secret.UID = "new"
 	c.put("secrets/shop/a", &corev1.Secret{ObjectMeta: secret})
-	missing, err := plan.MissingIn(t.Context(), past.Live{Client: c.client})
+	missing, err := plan.missingIn(t.Context(), past.Live{Client: c.client})
 	if err != nil || len(missing) != 1 || missing[0].Name != "a" {
 		t.Fatalf("missing in etcd: %+v, %v", missing, err)
 	}
@@ -51,23 +49,14 @@ func TestReplacedSecretHasNotStayed(t *testing.T) {
 		t.Fatal(err)
 	}
 	client := fake.NewSimpleMetadataClient(scheme, &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, ObjectMeta: secret})
-	if missing, err := plan.Part(missing).Missing(t.Context(), client, mapper); err != nil || len(missing) != 1 {
+	plan.Objects = missing
+	if missing, err := plan.missingOnServer(t.Context(), client, mapper); err != nil || len(missing) != 1 {
 		t.Errorf("missing on the API server: %+v, %v", missing, err)
 	}
-}
 
-func TestPartPlansOnlyItsObjectsAgain(t *testing.T) {
-	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("secrets/shop/a", &corev1.Secret{ObjectMeta: meta("shop", "a")})
-	c.put("secrets/shop/b", &corev1.Secret{ObjectMeta: meta("shop", "b")})
-	c.deleteShop(map[string]bool{"secrets/shop/a": true, "secrets/shop/b": true})
-	plan := c.plan(shop)
-	c.run(plan)
-	c.delete("secrets/shop/a", "secrets/shop/b")
-	part := plan.Part(slices.DeleteFunc(slices.Clone(plan.Objects), func(o undelete.Object) bool { return o.Name != "a" }))
-	again, err := part.After(c.Context(), nil, past.Live{Client: c.client}, nil)
-	if err != nil || len(again.Objects) != 1 || again.Objects[0].Name != "a" {
-		t.Errorf("got %+v, %v", again, err)
+	secret.UID, secret.DeletionTimestamp = missing[0].UID, new(metav1.Now())
+	c.put("secrets/shop/a", &corev1.Secret{ObjectMeta: secret})
+	if missing, err := plan.missingIn(t.Context(), past.Live{Client: c.client}); err != nil || len(missing) != 1 {
+		t.Errorf("while it is being deleted: %+v, %v", missing, err)
 	}
 }

@@ -16,12 +16,12 @@ import (
 // run but can't be asked one by one, and nil if none is known to run.
 type Servers map[string]meta.ResettableRESTMapper
 
-// Serve waits until every API server serves the custom resources of definitions that were just written back. Until
+// awaitServing waits until every API server serves the custom resources of definitions that were just written back. Until
 // then, an API server answers that such objects don't exist. Kubernetes' garbage collector would believe that, and
 // delete what they own.
-func (s Servers) Serve(ctx context.Context, definitions []Object) error {
+func (s Servers) awaitServing(ctx context.Context, definitions []Object) error {
 	if len(s) == 0 {
-		return deadline.Sleep(ctx, LimitsOf(ctx).Noticed)
+		return deadline.Sleep(ctx, limitsOf(ctx).Noticed)
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	for name, types := range s {
@@ -44,7 +44,7 @@ func untilServed(ctx context.Context, types meta.ResettableRESTMapper, definitio
 			definitions = definitions[1:]
 			continue
 		case !meta.IsNoMatchError(err): // this server can't be asked
-			return deadline.Sleep(ctx, LimitsOf(ctx).Noticed)
+			return deadline.Sleep(ctx, limitsOf(ctx).Noticed)
 		case time.Now().After(until):
 			return fmt.Errorf("it does not serve %s yet", resource)
 		}

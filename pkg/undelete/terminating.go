@@ -25,8 +25,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// Waited is a namespace or a definition whose deletion has ended, with what was in it.
-type Waited struct {
+// heldDeletion is a namespace or a definition whose deletion has ended, with what was in it.
+type heldDeletion struct {
 	past.Source // the source to plan from
 	Revision    int64
 	// Removed are the APIServices that were removed to end the deletion.
@@ -34,7 +34,7 @@ type Waited struct {
 
 	target   Target
 	pending  []string        // the keys of the target's objects
-	ahead    bool            // see Ahead
+	ahead    bool            // see awaitAhead
 	held     map[string]bool // the keys in memory
 	values   []past.KeyValue // of these keys
 	owned    map[string]bool // see ownedBy
@@ -45,8 +45,8 @@ type Waited struct {
 	safe     map[types.UID]bool // see lost
 }
 
-// Wait configures [Await].
-type Wait struct {
+// waitOptions configures [awaitDeletion].
+type waitOptions struct {
 	Revision int64                                // to bring back; 0 means the last one before the deletion
 	Volumes  coreclient.PersistentVolumeInterface // nil if there is no API server
 	// Agree is called once everything has been read, because etcd may compact the data while the user decides.
@@ -59,11 +59,11 @@ type Wait struct {
 	Blocked func([]Blocker) bool
 	Remove  func(context.Context, past.KeyValue) error
 	// Preview keeps Blocked from being called while a blocker would not come back. It may be nil.
-	Preview Preview
+	Preview previewFunc
 }
 
-// CheckTerminating returns ErrTerminating if the target is being deleted right now.
-func CheckTerminating(ctx context.Context, live past.Source, target Target) error {
+// checkTerminating returns ErrTerminating if the target is being deleted right now.
+func checkTerminating(ctx context.Context, live past.Source, target Target) error {
 	now, err := past.Get(ctx, live, target.key, 0)
 	if err == nil && deletedAt(now) != nil {
 		return fmt.Errorf("%w: %s", ErrTerminating, target.Name)
@@ -71,25 +71,11 @@ func CheckTerminating(ctx context.Context, live past.Source, target Target) erro
 	return err
 }
 
-// AfterDeletion is [Await] for a namespace, with the fields of [Wait] as arguments.
-//
-// Deprecated: Use [Await].
-func AfterDeletion(ctx context.Context, s past.Source, target Target, revision int64, volumes coreclient.PersistentVolumeInterface, agree func() error, say func(string)) (*Waited, error) {
-	w, err := Await(ctx, s, target, Wait{Revision: revision, Volumes: volumes, Agree: agree, Say: say})
-	if err != nil {
-		if w != nil && len(w.retained) > 0 {
-			err = fmt.Errorf("%w (these volumes now have the reclaim policy Retain, and keep it: %s)", err, strings.Join(w.retained, ", "))
-		}
-		return nil, err
-	}
-	return w, nil
-}
-
-// Await waits until a terminating namespace, a definition or [Several] objects are gone, because anything written back
+// awaitDeletion waits until a terminating namespace, a definition or [Several] objects are gone, because anything written back
 // earlier would be deleted again. It keeps their contents in memory, and can end a deletion that is blocked. It also sets
-// their volumes to Retain, because the Delete policy would destroy the disks; [Waited.Release] undoes that.
-// If it fails after it may have changed something, it returns the Waited too.
-func Await(ctx context.Context, s past.Source, target Target, o Wait) (*Waited, error) {
+// their volumes to Retain, because the Delete policy would destroy the disks; [heldDeletion.Release] undoes that.
+// If it fails after it may have changed something, it returns its result too.
+func awaitDeletion(ctx context.Context, s past.Source, target Target, o waitOptions) (*heldDeletion, error) {
 	w, err := hold(ctx, s, target, o.Revision)
 	if err == nil {
 		err = o.Agree()
@@ -99,9 +85,6 @@ func Await(ctx context.Context, s past.Source, target Target, o Wait) (*Waited, 
 	}
 	w.volumes = o.Volumes
 	if err := w.retain(ctx); err != nil {
-		if o.Unprotected == nil {
-			return w, err
-		}
 		o.Say(warning.AdvisoryLine("%s", err))
 	}
 	if o.Unprotected != nil {
@@ -118,11 +101,11 @@ func Await(ctx context.Context, s past.Source, target Target, o Wait) (*Waited, 
 	if !target.has(namespaces) && !target.has(crds) {
 		return w, nil
 	}
-	return w, deadline.Sleep(ctx, LimitsOf(ctx).Settle)
+	return w, deadline.Sleep(ctx, limitsOf(ctx).Settle)
 }
 
 // going returns the target's objects that are still being deleted. One that someone has recreated is not among them.
-func (w *Waited) going(ctx context.Context, s past.Source) (going []past.KeyValue, err error) {
+func (w *heldDeletion) going(ctx context.Context, s past.Source) (going []past.KeyValue, err error) {
 	now, err := s.Newest(ctx, w.pending)
 	for _, key := range w.pending {
 		if kv, exists := now[key]; exists && deletedAt(&kv) != nil {
@@ -132,13 +115,13 @@ func (w *Waited) going(ctx context.Context, s past.Source) (going []past.KeyValu
 	return going, err
 }
 
-func (w *Waited) untilGone(ctx context.Context, s past.Source, o Wait) error {
+func (w *heldDeletion) untilGone(ctx context.Context, s past.Source, o waitOptions) error {
 	var blockers []Blocker
-	limit := LimitsOf(ctx)
+	limit := limitsOf(ctx)
 	since, report, look := time.Now(), time.Now().Add(limit.Stuck/4), time.Now()
 	for {
 		var going []past.KeyValue
-		err := Retry(ctx, o.Say, func() (err error) {
+		err := retry(ctx, o.Say, func() (err error) {
 			if going, err = w.going(ctx, s); err != nil || len(going) == 0 || time.Now().Before(look) {
 				return err
 			}
@@ -151,7 +134,7 @@ func (w *Waited) untilGone(ctx context.Context, s past.Source, o Wait) error {
 		})
 		holder := slices.IndexFunc(going, func(kv past.KeyValue) bool {
 			object, _ := w.target.parse(kv.Key)
-			return Object{Object: object}.HoldsOthers()
+			return Object{Object: object}.holdsOthers()
 		})
 		if err != nil || len(going) == 0 || holder < 0 && time.Since(since) > limit.Grace {
 			return err
@@ -174,9 +157,6 @@ func (w *Waited) untilGone(ctx context.Context, s past.Source, o Wait) error {
 		}
 	}
 }
-
-// Target returns the target together with what was removed to end its deletion.
-func (w *Waited) Target() Target { return w.target.with(w.Removed) }
 
 func (t Target) with(objects []registry.Object) Target {
 	t.chosen = maps.Clone(t.chosen)
@@ -210,7 +190,7 @@ func blocking(value []byte) string {
 }
 
 // destroys reports whether the deletion destroys the disk of a volume.
-func (w *Waited) destroys(volume *corev1.PersistentVolume) bool {
+func (w *heldDeletion) destroys(volume *corev1.PersistentVolume) bool {
 	claim := volume.Spec.ClaimRef
 	if claim == nil || volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimDelete {
 		return false
@@ -220,7 +200,7 @@ func (w *Waited) destroys(volume *corev1.PersistentVolume) bool {
 }
 
 // unprotected returns the volumes in etcd whose disks the deletion destroys. One that can't be read may be among them.
-func (w *Waited) unprotected(ctx context.Context, s past.Source) (names []string, err error) {
+func (w *heldDeletion) unprotected(ctx context.Context, s past.Source) (names []string, err error) {
 	directory := w.target.prefix + "persistentvolumes"
 	for kv, err := range s.Range(ctx, past.Span{From: directory + "/", End: directory + "0"}, 0) {
 		if err != nil {
@@ -238,7 +218,7 @@ func (w *Waited) unprotected(ctx context.Context, s past.Source) (names []string
 }
 
 // retain sets the reclaim policy of the target's volumes from Delete to Retain.
-func (w *Waited) retain(ctx context.Context) error {
+func (w *heldDeletion) retain(ctx context.Context) error {
 	if w.volumes == nil {
 		return nil
 	}
@@ -261,20 +241,20 @@ func (w *Waited) retain(ctx context.Context) error {
 	return errors.Join(failed...)
 }
 
-func (w *Waited) setPolicy(ctx context.Context, volume string, policy corev1.PersistentVolumeReclaimPolicy) error {
+func (w *heldDeletion) setPolicy(ctx context.Context, volume string, policy corev1.PersistentVolumeReclaimPolicy) error {
 	patch := fmt.Appendf(nil, `{"spec":{"persistentVolumeReclaimPolicy":%q}}`, policy)
-	if _, err := w.volumes.Patch(ctx, volume, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: FieldManager}); err != nil {
+	if _, err := w.volumes.Patch(ctx, volume, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: fieldManager}); err != nil {
 		return fmt.Errorf("set the reclaim policy of volume %s to %s: %w", volume, policy, err)
 	}
 	return nil
 }
 
 // Retained returns the volumes whose reclaim policy was Delete, and is Retain now.
-func (w *Waited) Retained() []string { return w.retained }
+func (w *heldDeletion) Retained() []string { return w.retained }
 
 // Release sets the volumes' policy back to Delete as soon as each is bound to its claim again. Those that
 // are not bound, or whose claim is still being deleted, stay retained, or their disks would be destroyed.
-func (w *Waited) Release(ctx context.Context) error {
+func (w *heldDeletion) Release(ctx context.Context) error {
 	var errs []error
 	deadline := time.Now().Add(30 * time.Second)
 	w.retained = slices.DeleteFunc(w.retained, func(name string) bool {
@@ -285,7 +265,7 @@ func (w *Waited) Release(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-func (w *Waited) release(ctx context.Context, name string, until time.Time) (bool, error) {
+func (w *heldDeletion) release(ctx context.Context, name string, until time.Time) (bool, error) {
 	for {
 		volume, err := w.volumes.Get(ctx, name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) { // its deletion had begun before its policy was changed
@@ -312,7 +292,7 @@ func (w *Waited) release(ctx context.Context, name string, until time.Time) (boo
 
 // claimStays reports whether a volume's claim exists, and is not being deleted. The volume is bound until shortly after
 // its claim is gone.
-func (w *Waited) claimStays(ctx context.Context, claim *corev1.ObjectReference) (bool, error) {
+func (w *heldDeletion) claimStays(ctx context.Context, claim *corev1.ObjectReference) (bool, error) {
 	if claim == nil {
 		return false, nil
 	}

@@ -1,9 +1,3 @@
-// Package undelete brings deleted Kubernetes objects back exactly as they were: it writes their
-// stored bytes into etcd again, under the same keys.
-//
-// The API servers' watches then deliver them like new objects, with their old UIDs. So owner references still resolve,
-// a released volume binds to its claim again, tokens stay valid, and no controller builds anything twice. [Find] reads
-// everything that is needed into memory, [Kept.Plan] decides what comes back, and [Plan.Run] writes it.
 package undelete
 
 import (
@@ -111,8 +105,8 @@ type Object struct {
 // Stored returns the object's key, and the value that comes back.
 func (o Object) Stored() past.KeyValue { return o.stored.KeyValue }
 
-// HoldsOthers reports whether the object is a namespace or a definition, which must exist before its objects.
-func (o Object) HoldsOthers() bool {
+// holdsOthers reports whether the object is a namespace or a definition, which must exist before its objects.
+func (o Object) holdsOthers() bool {
 	return o.Resource == crds || o.Resource == namespaces && o.Group == ""
 }
 
@@ -145,37 +139,17 @@ type Plan struct {
 	Rebuilt   []Left     `json:"rebuilt,omitempty"`   // objects that Kubernetes recreates automatically
 	Left      []Left     `json:"left,omitempty"`      // objects that stay deleted
 	// Checked is how many of the objects Kubernetes' garbage collector would delete at once, unless
-	// [Forget] makes it forget that their owners were gone.
+	// [forgetOwners] makes it forget that their owners were gone.
 	Checked int    `json:"checked,omitempty"`
 	Notes   []Note `json:"notes,omitempty"` // notes on the objects that come back
-	// OtherCluster means that this is the history of another cluster, and Run refuses it.
+	// OtherCluster means that this is the history of another cluster, whose objects come back only as copies.
 	OtherCluster bool `json:"otherCluster,omitempty"`
-	// Say reports why Run has to wait. It may be nil.
-	Say func(string) `json:"-"`
 
-	kept Kept // what it was planned from
-}
+	Cautions Cautions `json:"-"`
 
-// PlanFrom plans to bring back a single object, with everything that belongs to it, as it was at a revision. If revision
-// is 0, it is the last one before the most recent deletion.
-func PlanFrom(ctx context.Context, s past.Source, target Target, revision int64) (*Plan, error) {
-	kept, err := Find(ctx, s, s, target, revision)
-	if err != nil {
-		return nil, err
-	}
-	if kept.unfinished {
-		return nil, fmt.Errorf("%w: %s", ErrTerminating, target.Name)
-	}
-	return kept.Plan(ctx, s)
-}
-
-// PlanSelected plans to bring back the objects that the target's Selector selects. The arguments are those of [Find].
-func PlanSelected(ctx context.Context, then past.Source, now Etcd, target Target, revision int64) (*Plan, error) {
-	kept, err := Find(ctx, then, now, target, revision)
-	if err != nil {
-		return nil, err
-	}
-	return kept.Plan(ctx, now)
+	kept      keptObjects  // what it was planned from
+	say       func(string) // gets why a write has to wait; may be nil
+	undeleter *undeleter   // nil for the plans on the way to that of Prepare
 }
 
 // decide fills in a plan from the objects that were lost.
@@ -197,7 +171,7 @@ func (w *world) decide(ctx context.Context, p *Plan) error {
 	return w.leaveOpenShift(ctx, p)
 }
 
-// StillDeleted returns what doesn't exist after Run or [API.Create], or exists with other content. Of the objects that the
+// StillDeleted returns what doesn't exist after the write, or exists with other content. Of the objects that the
 // user hasn't named, it leaves out those that would be gone without the deletion too.
 func (p *Plan) StillDeleted(done Outcome) []Left {
 	all := slices.Concat(p.Left, done.Conflict)

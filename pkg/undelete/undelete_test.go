@@ -1,4 +1,4 @@
-package undelete_test
+package undelete
 
 import (
 	"context"
@@ -31,10 +31,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-var shop = undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
+var shop = NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
 
 // cluster is a real etcd with objects in it as API servers store them.
 type cluster struct {
@@ -58,7 +57,7 @@ func newCluster(t *testing.T) *cluster {
 
 // Context has short limits, because no controller and no API server runs here.
 func (c *cluster) Context() context.Context {
-	return undelete.WithLimits(c.T.Context(), undelete.Limits{Settle: time.Millisecond, Stuck: 100 * time.Millisecond, Noticed: time.Millisecond})
+	return WithLimits(c.T.Context(), Limits{Settle: time.Millisecond, Stuck: 100 * time.Millisecond, Noticed: time.Millisecond})
 }
 
 // put writes an object, under "deployments/shop/web" for example, which gives it its UID too.
@@ -102,25 +101,40 @@ func (c *cluster) now() map[string]string {
 	return found
 }
 
-func (c *cluster) plan(target undelete.Target) *undelete.Plan {
+// planFrom plans for a target at a revision of a running etcd, or else before its deletion. It doesn't wait.
+func planFrom(ctx context.Context, live past.Source, target Target, revision int64) (*Plan, error) {
+	kept, err := findKept(ctx, live, live, target, revision)
+	if err != nil {
+		return nil, err
+	}
+	return kept.Plan(ctx, live)
+}
+
+// planAfter plans from only what a wait has kept in memory.
+func (c *cluster) planAfter(waited *heldDeletion, target Target) (*Plan, error) {
+	live := past.Live{Client: c.client}
+	return keptObjects{Target: target, Then: live, Revision: waited.Revision, Waited: waited}.Plan(c.Context(), live)
+}
+
+func (c *cluster) plan(target Target) *Plan {
 	c.Helper()
-	plan, err := undelete.PlanFrom(c.Context(), past.Live{Client: c.client}, target, 0)
+	plan, err := planFrom(c.Context(), past.Live{Client: c.client}, target, 0)
 	if err != nil {
 		c.Fatal(err)
 	}
 	return plan
 }
 
-func (c *cluster) run(plan *undelete.Plan) undelete.Outcome {
+func (c *cluster) run(plan *Plan) Outcome {
 	c.Helper()
-	done, err := plan.Run(c.Context(), past.Live{Client: c.client}, undelete.Servers{"a": anything{}})
+	done, err := plan.writeToEtcd(c.Context(), past.Live{Client: c.client}, Servers{"a": anything{}})
 	if err != nil {
 		c.Fatal(err)
 	}
 	return done
 }
 
-func meta(namespace, name string, owners ...metav1.OwnerReference) metav1.ObjectMeta {
+func metaOf(namespace, name string, owners ...metav1.OwnerReference) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: namespace, Name: name, OwnerReferences: owners}
 }
 
@@ -132,30 +146,30 @@ func owned(kind, path string) metav1.OwnerReference {
 
 // shopObjects are a namespace with a bit of everything, and whether each is written back.
 func (c *cluster) shopObjects() map[string]bool {
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("namespaces/other", &corev1.Namespace{ObjectMeta: meta("", "other")})
-	c.put("serviceaccounts/shop/default", &corev1.ServiceAccount{ObjectMeta: meta("shop", "default")})
-	c.put("configmaps/shop/kube-root-ca.crt", &corev1.ConfigMap{ObjectMeta: meta("shop", "kube-root-ca.crt")})
-	c.put("configmaps/other/kube-root-ca.crt", &corev1.ConfigMap{ObjectMeta: meta("other", "kube-root-ca.crt")})
-	c.put("deployments/shop/web", &appsv1.Deployment{ObjectMeta: meta("shop", "web")})
-	c.put("replicasets/shop/web-1", &appsv1.ReplicaSet{ObjectMeta: meta("shop", "web-1", owned("Deployment", "deployments/shop/web"))})
-	c.put("pods/shop/web-1-a", &corev1.Pod{ObjectMeta: meta("shop", "web-1-a", owned("ReplicaSet", "replicasets/shop/web-1"))})
-	c.put("pods/shop/bare", &corev1.Pod{ObjectMeta: meta("shop", "bare"), Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyAlways}})
-	c.put("pods/shop/once", &corev1.Pod{ObjectMeta: meta("shop", "once"), Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever}})
-	c.put("services/specs/shop/web", &corev1.Service{ObjectMeta: meta("shop", "web"), Spec: corev1.ServiceSpec{
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("namespaces/other", &corev1.Namespace{ObjectMeta: metaOf("", "other")})
+	c.put("serviceaccounts/shop/default", &corev1.ServiceAccount{ObjectMeta: metaOf("shop", "default")})
+	c.put("configmaps/shop/kube-root-ca.crt", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "kube-root-ca.crt")})
+	c.put("configmaps/other/kube-root-ca.crt", &corev1.ConfigMap{ObjectMeta: metaOf("other", "kube-root-ca.crt")})
+	c.put("deployments/shop/web", &appsv1.Deployment{ObjectMeta: metaOf("shop", "web")})
+	c.put("replicasets/shop/web-1", &appsv1.ReplicaSet{ObjectMeta: metaOf("shop", "web-1", owned("Deployment", "deployments/shop/web"))})
+	c.put("pods/shop/web-1-a", &corev1.Pod{ObjectMeta: metaOf("shop", "web-1-a", owned("ReplicaSet", "replicasets/shop/web-1"))})
+	c.put("pods/shop/bare", &corev1.Pod{ObjectMeta: metaOf("shop", "bare"), Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyAlways}})
+	c.put("pods/shop/once", &corev1.Pod{ObjectMeta: metaOf("shop", "once"), Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever}})
+	c.put("services/specs/shop/web", &corev1.Service{ObjectMeta: metaOf("shop", "web"), Spec: corev1.ServiceSpec{
 		ClusterIPs: []string{"10.96.0.7"}, Selector: map[string]string{"app": "web"}, Ports: []corev1.ServicePort{{Port: 80, NodePort: 30080}},
 	}})
-	c.put("services/endpoints/shop/web", &corev1.Endpoints{ObjectMeta: meta("shop", "web")}) //nolint:staticcheck // clusters have them
-	c.put("ipaddresses/10.96.0.7", &networkingv1.IPAddress{ObjectMeta: meta("", "10.96.0.7"), Spec: networkingv1.IPAddressSpec{
+	c.put("services/endpoints/shop/web", &corev1.Endpoints{ObjectMeta: metaOf("shop", "web")}) //nolint:staticcheck // clusters have them
+	c.put("ipaddresses/10.96.0.7", &networkingv1.IPAddress{ObjectMeta: metaOf("", "10.96.0.7"), Spec: networkingv1.IPAddressSpec{
 		ParentRef: &networkingv1.ParentReference{Resource: "services", Namespace: "shop", Name: "web"},
 	}})
-	c.put("services/specs/shop/external", &corev1.Service{ObjectMeta: meta("shop", "external")})
-	c.put("services/endpoints/shop/external", &corev1.Endpoints{ObjectMeta: meta("shop", "external")}) //nolint:staticcheck // clusters have them
-	slice := &discoveryv1.EndpointSlice{ObjectMeta: meta("shop", "web-x")}
+	c.put("services/specs/shop/external", &corev1.Service{ObjectMeta: metaOf("shop", "external")})
+	c.put("services/endpoints/shop/external", &corev1.Endpoints{ObjectMeta: metaOf("shop", "external")}) //nolint:staticcheck // clusters have them
+	slice := &discoveryv1.EndpointSlice{ObjectMeta: metaOf("shop", "web-x")}
 	slice.Labels = map[string]string{discoveryv1.LabelManagedBy: "endpointslice-controller.k8s.io"}
 	c.put("endpointslices/shop/web-x", slice)
-	c.put("events/shop/e", &corev1.Event{ObjectMeta: meta("shop", "e")})
-	c.put("leases/shop/leader", &coordinationv1.Lease{ObjectMeta: meta("shop", "leader")})
+	c.put("events/shop/e", &corev1.Event{ObjectMeta: metaOf("shop", "e")})
+	c.put("leases/shop/leader", &coordinationv1.Lease{ObjectMeta: metaOf("shop", "leader")})
 	c.putValue("secrets/shop/encrypted", "k8s:enc:aescbc:v1:key1:\x00\x01")
 	return map[string]bool{
 		"namespaces/shop": true, "serviceaccounts/shop/default": true, "configmaps/shop/kube-root-ca.crt": true,
@@ -266,14 +280,14 @@ func TestInterrupted(t *testing.T) {
 	objects := c.shopObjects()
 	for i := range 300 {
 		path := fmt.Sprintf("configmaps/shop/c%03d", i)
-		c.put(path, &corev1.ConfigMap{ObjectMeta: meta("shop", fmt.Sprintf("c%03d", i))})
+		c.put(path, &corev1.ConfigMap{ObjectMeta: metaOf("shop", fmt.Sprintf("c%03d", i))})
 		objects[path] = true
 	}
 	c.deleteShop(objects)
 	plan := c.plan(shop)
 	ctx, cancel := context.WithCancel(c.Context())
 	defer cancel()
-	if _, err := plan.Run(ctx, interrupting{past.Live{Client: c.client}, cancel}, nil); !errors.Is(err, context.Canceled) {
+	if _, err := plan.writeToEtcd(ctx, interrupting{past.Live{Client: c.client}, cancel}, nil); !errors.Is(err, context.Canceled) {
 		t.Fatalf("it was not interrupted: %v", err)
 	}
 	if now := len(c.now()); now < 100 || now > 250 {
@@ -298,17 +312,17 @@ func TestDefinition(t *testing.T) {
 	c := newCluster(t)
 	definition := custom("apiextensions.k8s.io/v1", "CustomResourceDefinition", "", "widgets.example.com")
 	definition.Object["status"] = map[string]any{"storedVersions": []any{"v1"}}
-	c.put("namespaces/a", &corev1.Namespace{ObjectMeta: meta("", "a")})
-	c.put("namespaces/b", &corev1.Namespace{ObjectMeta: meta("", "b")})
+	c.put("namespaces/a", &corev1.Namespace{ObjectMeta: metaOf("", "a")})
+	c.put("namespaces/b", &corev1.Namespace{ObjectMeta: metaOf("", "b")})
 	c.put("apiextensions.k8s.io/customresourcedefinitions/widgets.example.com", definition)
 	c.put("example.com/widgets/a/one", custom("example.com/v1", "Widget", "a", "one"))
 	c.put("example.com/widgets/b/two", custom("example.com/v1", "Widget", "b", "two"))
 	c.put("example.com/widgets/b/old", custom("example.com/v1alpha1", "Widget", "b", "old"))
-	c.put("deployments/a/one", &appsv1.Deployment{ObjectMeta: meta("a", "one-d", owned("Widget", "example.com/widgets/a/one"))})
-	c.put("configmaps/a/unrelated", &corev1.ConfigMap{ObjectMeta: meta("a", "unrelated")})
+	c.put("deployments/a/one", &appsv1.Deployment{ObjectMeta: metaOf("a", "one-d", owned("Widget", "example.com/widgets/a/one"))})
+	c.put("configmaps/a/unrelated", &corev1.ConfigMap{ObjectMeta: metaOf("a", "unrelated")})
 	c.delete("apiextensions.k8s.io/customresourcedefinitions/widgets.example.com", "example.com/widgets/a/one", "example.com/widgets/b/two",
 		"example.com/widgets/b/old", "deployments/a/one", "configmaps/a/unrelated")
-	plan := c.plan(undelete.NewTarget("/registry", "apiextensions.k8s.io", registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"}))
+	plan := c.plan(NewTarget("/registry", "apiextensions.k8s.io", registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"}))
 	c.run(plan)
 	now := c.now()
 	for path, back := range map[string]bool{
@@ -333,46 +347,46 @@ func custom(version, kind, namespace, name string) *unstructured.Unstructured {
 
 // Objects that would do harm, or be deleted again immediately, are left out with a reason.
 func TestLeft(t *testing.T) {
-	web := undelete.NewTarget("/registry", "apps", registry.Object{Resource: "replicasets", Namespace: "shop", Name: "web"})
-	claim := undelete.NewTarget("/registry", "", registry.Object{Resource: "persistentvolumeclaims", Namespace: "shop", Name: "data"})
-	bound := &corev1.PersistentVolumeClaim{ObjectMeta: meta("shop", "data"), Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "disk"}}
+	web := NewTarget("/registry", "apps", registry.Object{Resource: "replicasets", Namespace: "shop", Name: "web"})
+	claim := NewTarget("/registry", "", registry.Object{Resource: "persistentvolumeclaims", Namespace: "shop", Name: "data"})
+	bound := &corev1.PersistentVolumeClaim{ObjectMeta: metaOf("shop", "data"), Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "disk"}}
 	volume := func(claim types.UID, deleted bool) *corev1.PersistentVolume {
-		v := &corev1.PersistentVolume{ObjectMeta: meta("", "disk"), Spec: corev1.PersistentVolumeSpec{ClaimRef: &corev1.ObjectReference{UID: claim}}}
+		v := &corev1.PersistentVolume{ObjectMeta: metaOf("", "disk"), Spec: corev1.PersistentVolumeSpec{ClaimRef: &corev1.ObjectReference{UID: claim}}}
 		if deleted {
 			v.DeletionTimestamp = &metav1.Time{Time: time.Now()}
 		}
 		return v
 	}
-	disk := undelete.NewTarget("/registry", "", registry.Object{Resource: "persistentvolumes", Name: "disk"})
+	disk := NewTarget("/registry", "", registry.Object{Resource: "persistentvolumes", Name: "disk"})
 	claimed := func(policy corev1.PersistentVolumeReclaimPolicy) *corev1.PersistentVolume {
 		v := volume("persistentvolumeclaims/shop/data", false)
 		v.Spec.ClaimRef.Namespace, v.Spec.ClaimRef.Name, v.Spec.PersistentVolumeReclaimPolicy = "shop", "data", policy
 		return v
 	}
-	slice := undelete.NewTarget("/registry", "discovery.k8s.io", registry.Object{Resource: "endpointslices", Namespace: "shop", Name: "own"})
-	role := undelete.NewTarget("/registry", "rbac.authorization.k8s.io", registry.Object{Resource: "clusterroles", Name: "r"})
+	slice := NewTarget("/registry", "discovery.k8s.io", registry.Object{Resource: "endpointslices", Namespace: "shop", Name: "own"})
+	role := NewTarget("/registry", "rbac.authorization.k8s.io", registry.Object{Resource: "clusterroles", Name: "r"})
 	service := func(namespace, name, ip string, port int32) *corev1.Service {
-		return &corev1.Service{ObjectMeta: meta(namespace, name), Spec: corev1.ServiceSpec{ClusterIPs: []string{ip}, Ports: []corev1.ServicePort{{NodePort: port}}}}
+		return &corev1.Service{ObjectMeta: metaOf(namespace, name), Spec: corev1.ServiceSpec{ClusterIPs: []string{ip}, Ports: []corev1.ServicePort{{NodePort: port}}}}
 	}
-	front := undelete.NewTarget("/registry", "", registry.Object{Resource: "services", Namespace: "shop", Name: "front"})
-	secret := undelete.NewTarget("/registry", "", registry.Object{Resource: "secrets", Namespace: "shop", Name: "s"})
-	token := &corev1.Secret{ObjectMeta: meta("shop", "s")}
+	front := NewTarget("/registry", "", registry.Object{Resource: "services", Namespace: "shop", Name: "front"})
+	secret := NewTarget("/registry", "", registry.Object{Resource: "secrets", Namespace: "shop", Name: "s"})
+	token := &corev1.Secret{ObjectMeta: metaOf("shop", "s")}
 	token.Annotations = map[string]string{corev1.ServiceAccountNameKey: "robot", corev1.ServiceAccountUIDKey: "serviceaccounts/shop/robot"}
 	for name, test := range map[string]struct {
-		target undelete.Target
+		target Target
 		before func(c *cluster)
 		after  func(c *cluster) // runs after the deletion
 		reason string           // empty: it comes back
 	}{
 		"an owner that is there": {web, func(c *cluster) {
-			c.put("deployments/shop/owner", &appsv1.Deployment{ObjectMeta: meta("shop", "owner")})
-			c.put("replicasets/shop/web", &appsv1.ReplicaSet{ObjectMeta: meta("shop", "web", owned("Deployment", "deployments/shop/owner"))})
+			c.put("deployments/shop/owner", &appsv1.Deployment{ObjectMeta: metaOf("shop", "owner")})
+			c.put("replicasets/shop/web", &appsv1.ReplicaSet{ObjectMeta: metaOf("shop", "web", owned("Deployment", "deployments/shop/owner"))})
 		}, nil, ""},
 		"an owner that is gone": {web, func(c *cluster) {
-			c.put("replicasets/shop/web", &appsv1.ReplicaSet{ObjectMeta: meta("shop", "web", owned("Deployment", "deployments/shop/web"))})
+			c.put("replicasets/shop/web", &appsv1.ReplicaSet{ObjectMeta: metaOf("shop", "web", owned("Deployment", "deployments/shop/web"))})
 		}, nil, "its owner, Deployment web, no longer exists"},
 		"an owner that was made again": {web, func(c *cluster) {
-			c.put("replicasets/shop/web", &appsv1.ReplicaSet{ObjectMeta: meta("shop", "web", owned("Deployment", "deployments/shop/owner"))})
+			c.put("replicasets/shop/web", &appsv1.ReplicaSet{ObjectMeta: metaOf("shop", "web", owned("Deployment", "deployments/shop/owner"))})
 		}, func(c *cluster) {
 			c.put("deployments/shop/owner", &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "owner", UID: "new"}})
 		}, "its owner, Deployment owner, no longer exists"},
@@ -409,7 +423,7 @@ func TestLeft(t *testing.T) {
 			c.put("persistentvolumes/disk", claimed(corev1.PersistentVolumeReclaimDelete))
 		}, nil, ""},
 		"somebody's own EndpointSlice": {slice, func(c *cluster) {
-			own := &discoveryv1.EndpointSlice{ObjectMeta: meta("shop", "own")}
+			own := &discoveryv1.EndpointSlice{ObjectMeta: metaOf("shop", "own")}
 			own.Labels = map[string]string{discoveryv1.LabelManagedBy: "staff"}
 			c.put("endpointslices/shop/own", own)
 		}, nil, ""},
@@ -418,7 +432,7 @@ func TestLeft(t *testing.T) {
 			c.putValue("clusterroles/r", "k8s:enc:aescbc:v1:key1:x")
 			c.putValue("clusterroles/other", "k8s:enc:aescbc:v1:key2:y")
 		}, nil, `it is encrypted by "k8s:enc:aescbc:v1:key1"`},
-		"an encrypted Pod, which may have a controller": {undelete.NewTarget("/registry", "", registry.Object{Resource: "pods", Namespace: "shop", Name: "p"}),
+		"an encrypted Pod, which may have a controller": {NewTarget("/registry", "", registry.Object{Resource: "pods", Namespace: "shop", Name: "p"}),
 			func(c *cluster) { c.putValue("pods/shop/p", "k8s:enc:aescbc:v1:key1:x") }, nil, "it is encrypted"},
 		"an IP that is taken": {front, func(c *cluster) { c.put("services/specs/shop/front", service("shop", "front", "10.96.0.9", 0)) },
 			func(c *cluster) { c.put("services/specs/other/x", service("other", "x", "10.96.0.9", 0)) }, "its IP 10.96.0.9 belongs to Service other/x"},
@@ -427,7 +441,7 @@ func TestLeft(t *testing.T) {
 		"services without IPs": {front, func(c *cluster) { c.put("services/specs/shop/front", service("shop", "front", "None", 0)) },
 			func(c *cluster) { c.put("services/specs/other/x", service("other", "x", "None", 0)) }, ""},
 		"a token of an account that is there": {secret, func(c *cluster) {
-			c.put("serviceaccounts/shop/robot", &corev1.ServiceAccount{ObjectMeta: meta("shop", "robot")})
+			c.put("serviceaccounts/shop/robot", &corev1.ServiceAccount{ObjectMeta: metaOf("shop", "robot")})
 			c.put("secrets/shop/s", token)
 		}, nil, ""},
 		"a token of another account": {secret, func(c *cluster) {
@@ -443,24 +457,24 @@ func TestLeft(t *testing.T) {
 			c.putValue("secrets/other/s", "k8s:enc:aescbc:v1:key2:y")
 		}, nil, `it is encrypted by "k8s:enc:aescbc:v1:key1"`},
 		"no key, though others have one": {secret, func(c *cluster) {
-			c.put("secrets/shop/s", &corev1.Secret{ObjectMeta: meta("shop", "s")})
+			c.put("secrets/shop/s", &corev1.Secret{ObjectMeta: metaOf("shop", "s")})
 			c.putValue("secrets/other/s", "k8s:enc:aescbc:v1:key1:y")
 		}, nil, "it is not encrypted, and all other secrets are"},
 		"no key, as one of the others": {secret, func(c *cluster) {
-			c.put("secrets/shop/s", &corev1.Secret{ObjectMeta: meta("shop", "s")})
+			c.put("secrets/shop/s", &corev1.Secret{ObjectMeta: metaOf("shop", "s")})
 			c.putValue("secrets/a/s", "k8s:enc:aescbc:v1:key1:y")
-			c.put("secrets/other/s", &corev1.Secret{ObjectMeta: meta("other", "s")})
+			c.put("secrets/other/s", &corev1.Secret{ObjectMeta: metaOf("other", "s")})
 		}, nil, ""},
-		"a namespace that is gone": {secret, func(c *cluster) { c.put("secrets/shop/s", &corev1.Secret{ObjectMeta: meta("shop", "s")}) },
+		"a namespace that is gone": {secret, func(c *cluster) { c.put("secrets/shop/s", &corev1.Secret{ObjectMeta: metaOf("shop", "s")}) },
 			func(c *cluster) { c.delete("namespaces/shop") }, "namespace shop does not exist"},
-		"a name that exists again": {secret, func(c *cluster) { c.put("secrets/shop/s", &corev1.Secret{ObjectMeta: meta("shop", "s")}) },
+		"a name that exists again": {secret, func(c *cluster) { c.put("secrets/shop/s", &corev1.Secret{ObjectMeta: metaOf("shop", "s")}) },
 			func(c *cluster) {
 				c.put("secrets/shop/s", &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "s", UID: "another"}})
 			}, "it exists again"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t)
-			c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
+			c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
 			test.before(c)
 			path := registry.Key("", test.target.Group, test.target.Object)[1:]
 			c.delete(path)
@@ -482,16 +496,18 @@ func TestLeft(t *testing.T) {
 // A claim comes back though Kubernetes has begun to delete its disk, because that may save the disk. The plan says so.
 func TestReleasedVolume(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("persistentvolumeclaims/shop/data", &corev1.PersistentVolumeClaim{ObjectMeta: meta("shop", "data"), Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "disk"}})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("persistentvolumeclaims/shop/data", &corev1.PersistentVolumeClaim{
+		ObjectMeta: metaOf("shop", "data"), Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "disk"},
+	})
 	for policy, risk := range map[corev1.PersistentVolumeReclaimPolicy]bool{corev1.PersistentVolumeReclaimRetain: false, corev1.PersistentVolumeReclaimDelete: true} {
 		c.put("persistentvolumes/disk", &corev1.PersistentVolume{
-			ObjectMeta: meta("", "disk"),
+			ObjectMeta: metaOf("", "disk"),
 			Spec:       corev1.PersistentVolumeSpec{PersistentVolumeReclaimPolicy: policy, ClaimRef: &corev1.ObjectReference{UID: "persistentvolumeclaims/shop/data"}},
 			Status:     corev1.PersistentVolumeStatus{Phase: corev1.VolumeReleased},
 		})
 		c.delete("persistentvolumeclaims/shop/data")
-		plan := c.plan(undelete.NewTarget("/registry", "", registry.Object{Resource: "persistentvolumeclaims", Namespace: "shop", Name: "data"}))
+		plan := c.plan(NewTarget("/registry", "", registry.Object{Resource: "persistentvolumeclaims", Namespace: "shop", Name: "data"}))
 		if len(plan.Objects) != 1 || strings.Contains(plan.Objects[0].Risk, "its data may be gone") != risk {
 			t.Errorf("%s: %+v", policy, plan)
 		}
@@ -504,7 +520,7 @@ func TestForget(t *testing.T) {
 	client := fake.NewClientset().CoreV1()
 	ended := make(chan error, 1)
 	go func() {
-		garbage, err := undelete.Forget(t.Context(), client)
+		garbage, err := forgetOwners(t.Context(), client)
 		if err == nil {
 			err = garbage.Wait(t.Context())
 		}
@@ -548,7 +564,7 @@ func TestOwnedByRebuilt(t *testing.T) {
 	objects["cilium.io/ciliumendpoints/shop/web-1-a"] = false
 	c.deleteShop(objects)
 	plan := c.plan(shop)
-	isEndpoint := func(left undelete.Left) bool { return left.Kind == "CiliumEndpoint" }
+	isEndpoint := func(left Left) bool { return left.Kind == "CiliumEndpoint" }
 	if !slices.ContainsFunc(plan.Rebuilt, isEndpoint) || slices.ContainsFunc(plan.NewUID, isEndpoint) {
 		t.Errorf("made again: %+v; by the API server: %+v", plan.Rebuilt, plan.NewUID)
 	}
@@ -557,11 +573,11 @@ func TestOwnedByRebuilt(t *testing.T) {
 // A namespace that had an owner comes back with its owner, and with everything in it.
 func TestOwnedNamespace(t *testing.T) {
 	c := newCluster(t)
-	c.put("clusterroles/tenant", &rbacv1.ClusterRole{ObjectMeta: meta("", "tenant")})
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop", owned("ClusterRole", "clusterroles/tenant"))})
-	c.put("configmaps/shop/settings", &corev1.ConfigMap{ObjectMeta: meta("shop", "settings")})
+	c.put("clusterroles/tenant", &rbacv1.ClusterRole{ObjectMeta: metaOf("", "tenant")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop", owned("ClusterRole", "clusterroles/tenant"))})
+	c.put("configmaps/shop/settings", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "settings")})
 	c.delete("clusterroles/tenant", "configmaps/shop/settings", "namespaces/shop")
-	plan := c.plan(undelete.NewTarget("/registry", "rbac.authorization.k8s.io", registry.Object{Resource: "clusterroles", Name: "tenant"}))
+	plan := c.plan(NewTarget("/registry", "rbac.authorization.k8s.io", registry.Object{Resource: "clusterroles", Name: "tenant"}))
 	if len(plan.Objects) != 3 || plan.Objects[1].Resource != "namespaces" {
 		t.Errorf("the namespace is not the second of %+v", plan.Objects)
 	}
@@ -574,11 +590,11 @@ func TestOwnedNamespace(t *testing.T) {
 // API servers may keep their keys under any prefix.
 func TestOtherPrefix(t *testing.T) {
 	c := newCluster(t)
-	c.put("k8s/namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("k8s/secrets/shop/s", &corev1.Secret{ObjectMeta: meta("shop", "s")})
+	c.put("k8s/namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("k8s/secrets/shop/s", &corev1.Secret{ObjectMeta: metaOf("shop", "s")})
 	c.delete("k8s/secrets/shop/s", "k8s/namespaces/shop")
 	c.put("k8s/namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "new"}})
-	secret := undelete.NewTarget("/registry/k8s", "", registry.Object{Resource: "secrets", Namespace: "shop", Name: "s"})
+	secret := NewTarget("/registry/k8s", "", registry.Object{Resource: "secrets", Namespace: "shop", Name: "s"})
 	if plan := c.plan(secret); len(plan.Objects) != 1 || secret.Name != "s" {
 		t.Errorf("of %+v %d come back", secret, len(plan.Objects))
 	}
@@ -589,20 +605,16 @@ func TestEncryptedDefinition(t *testing.T) {
 	c := newCluster(t)
 	c.putValue("apiextensions.k8s.io/customresourcedefinitions/widgets.example.com", "k8s:enc:aescbc:v1:key1:x")
 	c.delete("apiextensions.k8s.io/customresourcedefinitions/widgets.example.com")
-	target := undelete.NewTarget("/registry", "apiextensions.k8s.io", registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"})
-	if _, err := undelete.PlanFrom(c.Context(), past.Live{Client: c.client}, target, 0); !errors.Is(err, registry.ErrEncrypted) {
+	target := NewTarget("/registry", "apiextensions.k8s.io", registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"})
+	if _, err := planFrom(c.Context(), past.Live{Client: c.client}, target, 0); !errors.Is(err, registry.ErrEncrypted) {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestNeverDeleted(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	if plan, err := undelete.PlanFrom(c.Context(), past.Live{Client: c.client}, shop, 0); !errors.Is(err, past.ErrNotDeleted) {
-		t.Errorf("got %+v, %v", plan, err)
-	}
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", DeletionTimestamp: &metav1.Time{Time: time.Now()}}})
-	if plan, err := undelete.PlanFrom(c.Context(), past.Live{Client: c.client}, shop, 0); !errors.Is(err, undelete.ErrTerminating) {
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	if plan, err := planFrom(c.Context(), past.Live{Client: c.client}, shop, 0); !errors.Is(err, past.ErrNotDeleted) {
 		t.Errorf("got %+v, %v", plan, err)
 	}
 }
@@ -633,7 +645,7 @@ func TestLostAnswers(t *testing.T) {
 	c := newCluster(t)
 	c.deleteShop(c.shopObjects())
 	plan := c.plan(shop)
-	done, err := plan.Run(c.Context(), &lossy{Live: past.Live{Client: c.client}}, nil)
+	done, err := plan.writeToEtcd(c.Context(), &lossy{Live: past.Live{Client: c.client}}, nil)
 	if err != nil || done.Written != len(plan.Objects) || len(done.Conflict) != 0 {
 		t.Errorf("of %d: %+v, %v", len(plan.Objects), done, err)
 	}
@@ -661,8 +673,8 @@ func TestOutage(t *testing.T) {
 	c.deleteShop(c.shopObjects())
 	plan := c.plan(shop)
 	var said []string
-	plan.Say = func(text string) { said = append(said, text) }
-	done, err := plan.Run(c.Context(), &silent{past.Live{Client: c.client}, 6}, nil)
+	plan.say = func(text string) { said = append(said, text) }
+	done, err := plan.writeToEtcd(c.Context(), &silent{past.Live{Client: c.client}, 6}, nil)
 	if err != nil || done.Written != len(plan.Objects) || len(said) != 1 || !strings.HasPrefix(said[0], "no leader") {
 		t.Errorf("of %d: %+v, %v, %q", len(plan.Objects), done, err, said)
 	}
@@ -675,7 +687,7 @@ func TestDeletedAgain(t *testing.T) {
 	plan := c.plan(shop)
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", DeletionTimestamp: &metav1.Time{Time: time.Now()}}})
 	before := len(c.now())
-	if _, err := plan.Run(c.Context(), past.Live{Client: c.client}, nil); !errors.Is(err, undelete.ErrTerminating) || len(c.now()) != before {
+	if _, err := plan.writeToEtcd(c.Context(), past.Live{Client: c.client}, nil); !errors.Is(err, ErrTerminating) || len(c.now()) != before {
 		t.Errorf("%d keys were written, %v", len(c.now())-before, err)
 	}
 }
@@ -687,7 +699,7 @@ func TestOtherCluster(t *testing.T) {
 	c.deleteShop(c.shopObjects())
 	c.put("namespaces/kube-system", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system", UID: "ours"}})
 	plan := c.plan(shop)
-	if _, err := plan.Run(c.Context(), past.Live{Client: c.client}, nil); !plan.OtherCluster || !errors.Is(err, undelete.ErrOtherCluster) {
+	if _, err := plan.writeToEtcd(c.Context(), past.Live{Client: c.client}, nil); !plan.OtherCluster || !errors.Is(err, ErrOtherCluster) {
 		t.Errorf("other %t, %v", plan.OtherCluster, err)
 	}
 }
@@ -707,22 +719,22 @@ func (i *interrupted) Range(ctx context.Context, span past.Span, revision int64)
 
 // A namespace may be recreated as soon as it is gone, before anybody looks. Its old contents are only in memory, so an
 // outage doesn't end the wait.
-func TestAfterDeletionMadeAgain(t *testing.T) {
+func TestAwaitNamespaceThatIsMadeAgain(t *testing.T) {
 	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: meta("", "shop")})
-	c.put("secrets/shop/s", &corev1.Secret{ObjectMeta: meta("shop", "s")})
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("secrets/shop/s", &corev1.Secret{ObjectMeta: metaOf("shop", "s")})
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", DeletionTimestamp: &metav1.Time{Time: time.Now()}}})
 	ctx, cancel := context.WithTimeout(c.Context(), 30*time.Second)
 	defer cancel()
-	waited, err := undelete.AfterDeletion(ctx, &interrupted{Live: past.Live{Client: c.client}}, shop, 0, nil, func() error {
+	waited, err := awaitDeletion(ctx, &interrupted{Live: past.Live{Client: c.client}}, shop, waitOptions{Say: func(string) {}, Agree: func() error {
 		c.delete("secrets/shop/s", "namespaces/shop")
 		c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "new"}})
 		return nil
-	}, func(string) {})
+	}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, err := undelete.PlanFrom(t.Context(), waited, shop, waited.Revision)
+	plan, err := c.planAfter(waited, shop)
 	if err != nil || len(plan.Objects) != 1 || len(plan.Left) != 1 {
 		t.Errorf("got %+v, %v", plan, err)
 	}
@@ -730,10 +742,10 @@ func TestAfterDeletionMadeAgain(t *testing.T) {
 
 // A namespace that is still being deleted comes back once the deletion ends, even if etcd has been compacted by then,
 // and its volumes' disks are not destroyed in between.
-func TestAfterDeletion(t *testing.T) {
+func TestAwait(t *testing.T) {
 	c := newCluster(t)
 	objects := c.shopObjects()
-	c.put("persistentvolumeclaims/shop/ours", &corev1.PersistentVolumeClaim{ObjectMeta: meta("shop", "ours")})
+	c.put("persistentvolumeclaims/shop/ours", &corev1.PersistentVolumeClaim{ObjectMeta: metaOf("shop", "ours")})
 	objects["persistentvolumeclaims/shop/ours"] = true
 	whole := c.stored["namespaces/shop"]
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", DeletionTimestamp: &metav1.Time{Time: time.Now()}}})
@@ -779,12 +791,13 @@ func TestAfterDeletion(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	waited, err := undelete.AfterDeletion(c.Context(), past.Live{Client: c.client}, shop, 0, volumes, func() error { return nil }, func(text string) { waiting <- text })
+	wait := waitOptions{Volumes: volumes, Agree: func() error { return nil }, Say: func(text string) { waiting <- text }}
+	waited, err := awaitDeletion(c.Context(), past.Live{Client: c.client}, shop, wait)
 	if err != nil {
 		t.Fatal(err)
 	}
 	<-ended
-	plan, err := undelete.PlanFrom(c.Context(), waited, shop, waited.Revision)
+	plan, err := c.planAfter(waited, shop)
 	if err != nil {
 		t.Fatal(err)
 	}

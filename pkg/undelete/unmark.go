@@ -23,9 +23,9 @@ const (
 
 const protobufMagic = "k8s\x00"
 
-// UnmarkValue returns a stored object whose deletion has not begun. Its generation rises, as it did with the mark, because
+// unmarkValue returns a stored object whose deletion has not begun. Its generation rises, as it did with the mark, because
 // many operators react only to that. All else stays, also the fields that this program doesn't know.
-func UnmarkValue(stored []byte) ([]byte, error) {
+func unmarkValue(stored []byte) ([]byte, error) {
 	message, isProtobuf := bytes.CutPrefix(registry.Unpack(stored), []byte(protobufMagic))
 	if !isProtobuf {
 		return unmarkText(stored)
@@ -69,7 +69,7 @@ func withoutMark(fields []byte) (kept []byte, err error) {
 	return kept, nil
 }
 
-// unmarkText is Value for JSON and CBOR. It returns JSON, which every API server reads.
+// unmarkText is unmarkValue for JSON and CBOR. It returns JSON, which every API server reads.
 func unmarkText(stored []byte) ([]byte, error) {
 	object, err := registry.Decode(stored)
 	if err != nil {

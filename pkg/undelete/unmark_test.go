@@ -41,7 +41,7 @@ func TestOnlyTheMarkGoes(t *testing.T) {
 			[]byte(widget + `"deletionGracePeriodSeconds":0,"deletionTimestamp":"2026-01-01T00:00:00Z","generation":2` + rest), []byte(widget + `"generation":3` + rest),
 		},
 	} {
-		if got, err := UnmarkValue(test[0]); err != nil || !bytes.Equal(got, test[1]) {
+		if got, err := unmarkValue(test[0]); err != nil || !bytes.Equal(got, test[1]) {
 			t.Errorf("%s: %v\n%q, want\n%q", name, err, got, test[1])
 		}
 	}
@@ -50,11 +50,11 @@ func TestOnlyTheMarkGoes(t *testing.T) {
 func TestWhatIsNoObject(t *testing.T) {
 	whole := volume(t, metav1.ObjectMeta{})
 	for _, value := range [][]byte{whole[:len(whole)/2], []byte(protobufMagic), []byte("{")} {
-		if got, err := UnmarkValue(value); err == nil {
+		if got, err := unmarkValue(value); err == nil {
 			t.Errorf("%q becomes %q", value, got)
 		}
 	}
-	if _, err := UnmarkValue([]byte("k8s:enc:aescbc:v1:key:secret")); !errors.Is(err, registry.ErrEncrypted) {
+	if _, err := unmarkValue([]byte("k8s:enc:aescbc:v1:key:secret")); !errors.Is(err, registry.ErrEncrypted) {
 		t.Errorf("an encrypted value: %v", err)
 	}
 }

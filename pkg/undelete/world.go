@@ -184,7 +184,7 @@ func (w *world) living(ctx context.Context, objects []*Object) (map[types.UID]bo
 				if o.Namespace == "" {
 					anywhere[owner.Name] = append(anywhere[owner.Name], owner.UID)
 				}
-				for _, name := range OwnerNames(o.Namespace, []metav1.OwnerReference{owner}) {
+				for _, name := range ownerNames(o.Namespace, []metav1.OwnerReference{owner}) {
 					named[name] = reference{owner.UID, o.stored.ModRevision}
 				}
 				for _, at := range []place{{o.Namespace, owner.Name}, {"", owner.Name}} {

@@ -1,4 +1,4 @@
-package undelete_test
+package undelete
 
 import (
 	"testing"
@@ -8,14 +8,13 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // On OpenShift a namespace comes back without what a second API server had in it, and the plan says so.
 func TestOpenShift(t *testing.T) {
 	c := newCluster(t)
 	const route = "/openshift.io/routes/shop/web"
-	etcdtest.Put(t, c.raw, "/kubernetes.io/namespaces/shop", string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: meta("", "shop")})))
+	etcdtest.Put(t, c.raw, "/kubernetes.io/namespaces/shop", string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metaOf("", "shop")})))
 	etcdtest.Put(t, c.raw, "/openshift.io/routes/other/web", "x")
 	etcdtest.Put(t, c.raw, route, "x")
 	for _, key := range []string{"/kubernetes.io/namespaces/shop", route, "/openshift.io/routes/other/web"} {
@@ -24,7 +23,7 @@ func TestOpenShift(t *testing.T) {
 		}
 	}
 	etcdtest.Put(t, c.raw, "/kubernetes.io/namespaces/other", "x")
-	plan := c.plan(undelete.NewTarget("/kubernetes.io", "", registry.Object{Resource: "namespaces", Name: "shop"}))
+	plan := c.plan(NewTarget("/kubernetes.io", "", registry.Object{Resource: "namespaces", Name: "shop"}))
 	if len(plan.Objects) != 1 || len(plan.Left) != 1 || plan.Left[0].String() != "routes shop/web" {
 		t.Errorf("%v come back, %v stay deleted", plan.Objects, plan.Left)
 	}

@@ -14,14 +14,14 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// OtherEtcdError means that an API server doesn't keep its objects in an etcd. It is an [ErrOtherCluster].
-type OtherEtcdError struct{ Why string }
+// otherEtcdError means that an API server doesn't keep its objects in an etcd. It is an [ErrOtherCluster].
+type otherEtcdError struct{ Why string }
 
-func (e *OtherEtcdError) Error() string {
+func (e *otherEtcdError) Error() string {
 	return "this etcd is not that of your kubeconfig's cluster: " + e.Why
 }
 
-func (e *OtherEtcdError) Unwrap() error { return ErrOtherCluster }
+func (e *otherEtcdError) Unwrap() error { return ErrOtherCluster }
 
 // ErrMayBeCopy means that nothing speaks against an etcd's UIDs, but its revision could not be compared.
 var ErrMayBeCopy = errors.New("it may be a restored copy")
@@ -30,9 +30,9 @@ var writeNamespaces = schema.GroupVersionResource{Version: "v1", Resource: "name
 
 func systemKey(prefix string) string { return prefix + "namespaces/" + metav1.NamespaceSystem }
 
-// Owns returns an [OtherEtcdError] if the running etcd is not the API server's, and another error if that can't be told.
+// checkEtcdOwner returns an [otherEtcdError] if the running etcd is not the API server's, and another error if that can't be told.
 // named means that the API server's own flags name this etcd, so it is no copy.
-func Owns(ctx context.Context, api API, live past.Source, target Target, named bool) error {
+func checkEtcdOwner(ctx context.Context, api API, live past.Source, target Target, named bool) error {
 	stored, err := past.Get(ctx, live, systemKey(target.Prefix()), 0)
 	if err != nil || stored == nil && named {
 		return err
@@ -42,11 +42,11 @@ func Owns(ctx context.Context, api API, live past.Source, target Target, named b
 		return fmt.Errorf("read namespace %s, which tells clusters apart: %w", metav1.NamespaceSystem, err)
 	}
 	if stored == nil { // such as the etcd for Events
-		return &OtherEtcdError{"it has no namespace " + metav1.NamespaceSystem}
+		return &otherEtcdError{"it has no namespace " + metav1.NamespaceSystem}
 	}
 	system, err := registry.Metadata(stored.Value)
 	if err == nil && system.UID != served.GetUID() {
-		return &OtherEtcdError{"its namespace " + metav1.NamespaceSystem + " has another UID"}
+		return &otherEtcdError{"its namespace " + metav1.NamespaceSystem + " has another UID"}
 	}
 	if err != nil {
 		err = fmt.Errorf("read namespace %s, which tells clusters apart: %w", metav1.NamespaceSystem, err)
@@ -76,11 +76,11 @@ func checkRevision(ctx context.Context, api API, live past.Source) error {
 	if before <= served && served <= after {
 		return nil
 	}
-	return &OtherEtcdError{fmt.Sprintf("it is at revision %d and the API server at %d, so it may be a restored copy", after, served)}
+	return &otherEtcdError{fmt.Sprintf("it is at revision %d and the API server at %d, so it may be a restored copy", after, served)}
 }
 
-// SameCluster returns [ErrOtherCluster] if a source is known to be of another cluster than the running etcd.
-func SameCluster(ctx context.Context, then, live past.Source, prefix string) error {
+// checkSameCluster returns [ErrOtherCluster] if a source is known to be of another cluster than the running etcd.
+func checkSameCluster(ctx context.Context, then, live past.Source, prefix string) error {
 	var systems [2]*metav1.PartialObjectMetadata
 	for i, s := range []past.Source{then, live} {
 		kv, err := past.Get(ctx, s, systemKey(prefix), 0)

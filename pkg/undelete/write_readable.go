@@ -36,10 +36,10 @@ const absentName = "kubectl-etcd-absent"
 // errUnreadable means that the API server reads a type from etcd, but can't decrypt or decode one object's value.
 var errUnreadable = errors.New("the API server can't read it")
 
-// FindUnreadable returns the plan's encrypted objects that the API server is proven not to read, before anything is written. Only
+// findUnreadable returns the plan's encrypted objects that the API server is proven not to read, before anything is written. Only
 // the API server knows its keys, so it is asked for each at a revision at which the running etcd still has that value.
-// What can't be proven in this way is left to [Run.Write].
-func FindUnreadable(ctx context.Context, api API, live past.Source, plan *Plan) []Object {
+// What can't be proven in this way is left to [writeRun.Write].
+func findUnreadable(ctx context.Context, api API, live past.Source, plan *Plan) []Object {
 	objects := slices.DeleteFunc(slices.Clone(plan.Objects), func(o Object) bool { return !isEncrypted(o) })
 	if len(objects) == 0 {
 		return nil
@@ -48,10 +48,10 @@ func FindUnreadable(ctx context.Context, api API, live past.Source, plan *Plan) 
 	if err != nil {
 		return nil
 	}
-	objects = slices.DeleteFunc(objects, func(o Object) bool { return plan.RevisionOf(o) < floor || plan.RevisionOf(o) > head })
+	objects = slices.DeleteFunc(objects, func(o Object) bool { return plan.revisionOf(o) < floor || plan.revisionOf(o) > head })
 	wanted := make([]past.Version, len(objects))
 	for i, o := range objects {
-		wanted[i] = past.Version{Key: o.Stored().Key, Revision: plan.RevisionOf(o)}
+		wanted[i] = past.Version{Key: o.Stored().Key, Revision: plan.revisionOf(o)}
 	}
 	found, err := past.GetAll(ctx, live, wanted)
 	if err != nil {
@@ -66,7 +66,7 @@ func FindUnreadable(ctx context.Context, api API, live past.Source, plan *Plan) 
 	failures := readAll(ctx, api, remembered, func(ctx context.Context, client dynamic.ResourceInterface, o Object, name string) error {
 		_, err := client.List(ctx, metav1.ListOptions{
 			FieldSelector:   fields.OneTermEqualSelector("metadata.name", name).String(),
-			ResourceVersion: strconv.FormatInt(plan.RevisionOf(o), 10), ResourceVersionMatch: metav1.ResourceVersionMatchExact,
+			ResourceVersion: strconv.FormatInt(plan.revisionOf(o), 10), ResourceVersionMatch: metav1.ResourceVersionMatchExact,
 		})
 		return err
 	})

@@ -21,22 +21,22 @@ const afterInterrupt = 10 * time.Second
 // removeTries is how often a run tries to remove its write, a second apart.
 const removeTries = 30
 
-// HarmError means that the run has written values that the API server can't read, and could not remove them.
-type HarmError struct {
+// harmError means that the run has written values that the API server can't read, and could not remove them.
+type harmError struct {
 	Keys []string
 	Err  error
 }
 
-func (e *HarmError) Error() string {
+func (e *harmError) Error() string {
 	return fmt.Sprintf("the API server can't read what was written, so it can't list that type, and the write could not be taken back: %v", e.Err)
 }
 
-func (e *HarmError) Unwrap() error { return e.Err }
+func (e *harmError) Unwrap() error { return e.Err }
 
 // readBack reads the written objects through the API server, and removes those that it can't read: one such value keeps it
 // from listing the whole type. They move from the plan's Objects to its Left, and done no longer counts them. It
 // reports whether there were any.
-func (r *Run) readBack(ctx context.Context, done *Outcome) (found bool, err error) {
+func (r *writeRun) readBack(ctx context.Context, done *Outcome) (found bool, err error) {
 	parent := ctx
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
 	defer cancel()
@@ -55,9 +55,9 @@ func (r *Run) readBack(ctx context.Context, done *Outcome) (found bool, err erro
 		return true, err
 	}
 	if len(removed) > 0 {
-		r.Report(Event{Kind: TakenBack, Err: why, Objects: removed})
+		r.Report(progress{Kind: eventTakenBack, Err: why, Objects: removed})
 	}
-	r.latest, err = cmp.Or(r.latest, r.Plan).Without(ctx, unreadable, r.Etcd)
+	r.latest, err = cmp.Or(r.latest, r.Plan).replanWithout(ctx, unreadable, r.Etcd)
 	if err != nil { // or the check would write them again
 		return true, err
 	}
@@ -65,20 +65,20 @@ func (r *Run) readBack(ctx context.Context, done *Outcome) (found bool, err erro
 	isRemoved := namesOf(removed)
 	for _, o := range unreadable {
 		if isRemoved[o.Object] && o.Stored().Encrypted != nil && len(dependents) == 0 { // we have its old key
-			copies, r.Plan.NewUID = append(copies, o), append(r.Plan.NewUID, Left{Object: o, Reason: ReasonUnreadable})
+			copies, r.Plan.NewUID = append(copies, o), append(r.Plan.NewUID, Left{Object: o, Reason: reasonUnreadable})
 		} else {
-			r.Plan.Left = append(r.Plan.Left, Left{Object: o, Reason: ReasonUnreadable})
+			r.Plan.Left = append(r.Plan.Left, Left{Object: o, Reason: reasonUnreadable})
 		}
 	}
 	for _, o := range dependents {
 		if isRemoved[o.Object] {
-			r.Plan.Left = append(r.Plan.Left, Left{Object: o, Reason: ReasonNeedsUnreadable})
+			r.Plan.Left = append(r.Plan.Left, Left{Object: o, Reason: reasonNeedsUnreadable})
 		}
 	}
 	left := namesOf(slices.Concat(unreadable, removed))
 	r.Plan.Objects = slices.DeleteFunc(slices.Clone(r.Plan.Objects), func(o Object) bool { return left[o.Object] })
 	if len(copies) > 0 {
-		r.Report(Event{Kind: Copying, Objects: copies})
+		r.Report(progress{Kind: eventCopying, Objects: copies})
 	}
 	made, err := r.create(parent, copies)
 	done.Written, done.Conflict = done.Written-len(left)+made.Written, append(done.Conflict, made.Conflict...)
@@ -87,17 +87,17 @@ func (r *Run) readBack(ctx context.Context, done *Outcome) (found bool, err erro
 
 // findUnreadable returns the objects that the API server can't read, and its error for the first. It reports those for which
 // that is not known, if there is a reason to doubt.
-func (r *Run) findUnreadable(ctx context.Context, objects []Object) (unreadable []Object, why error) {
+func (r *writeRun) findUnreadable(ctx context.Context, objects []Object) (unreadable []Object, why error) {
 	var failures map[registry.Object]error
 	unasked := errors.New("no API server is used")
-	if r.Mode == Direct {
+	if r.Mode == modeDirect {
 		var api API
 		api, unasked = r.API()
 		if unasked == nil {
 			failures = readAll(ctx, api, objects, get)
 		}
 	}
-	unknown := Event{Kind: NotReadBack}
+	unknown := progress{Kind: eventNotReadBack}
 	for _, o := range objects {
 		switch err := cmp.Or(unasked, failures[o.Object]); {
 		case errors.Is(err, errUnreadable):
@@ -148,8 +148,8 @@ func namesOf(objects []Object) map[registry.Object]bool {
 
 // takeBack removes the objects that are still as this run has written them, and returns those. It ends when it has seen the
 // result.
-func (r *Run) takeBack(ctx context.Context, objects []Object) (removed []Object, err error) {
-	_, planned := r.Plan.Going()
+func (r *writeRun) takeBack(ctx context.Context, objects []Object) (removed []Object, err error) {
+	_, planned := r.Plan.goingObjects()
 	own, tried := objects, map[string]bool{}
 	for try := 1; try <= removeTries; try++ {
 		var now map[string]past.KeyValue
@@ -167,7 +167,7 @@ func (r *Run) takeBack(ctx context.Context, objects []Object) (removed []Object,
 			}
 			for _, o := range own {
 				tried[o.Stored().Key] = true
-				if err = r.Remove(ctx, now[o.Stored().Key]); err != nil {
+				if err = r.Etcd.Remove(ctx, now[o.Stored().Key]); err != nil {
 					break
 				}
 			}
@@ -176,7 +176,7 @@ func (r *Run) takeBack(ctx context.Context, objects []Object) (removed []Object,
 			break
 		}
 	}
-	return nil, &HarmError{keysOf(own), cmp.Or(err, errors.New("something keeps writing it"))}
+	return nil, &harmError{keysOf(own), cmp.Or(err, errors.New("something keeps writing it"))}
 }
 
 func keysOf(objects []Object) (keys []string) {

@@ -13,9 +13,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
-// Unmarked returns a plan that has each encrypted object as it was before its deletion began. The last value of one with a
+// withoutMarks returns a plan that has each encrypted object as it was before its deletion began. The last value of one with a
 // finalizer has a deletionTimestamp, which only the API server can see. Where that can't be asked, the plan stays as it is.
-func Unmarked(ctx context.Context, api API, live past.Source, plan *Plan) (*Plan, error) {
+func withoutMarks(ctx context.Context, api API, live past.Source, plan *Plan) (*Plan, error) {
 	objects := slices.DeleteFunc(slices.Clone(plan.Objects), func(o Object) bool {
 		kv := o.Stored()
 		return !isEncrypted(o) || kv.Encrypted != nil || kv.ModRevision == kv.CreateRevision
@@ -33,25 +33,25 @@ func Unmarked(ctx context.Context, api API, live past.Source, plan *Plan) (*Plan
 	if len(earlier) == 0 {
 		return plan, nil
 	}
-	return plan.With(ctx, Kept{Values: earlier}, live)
+	return plan.replanWith(ctx, keptObjects{Values: earlier}, live)
 }
 
-// OnlyProven returns a plan without the values that we can't decrypt, unless they are written as they are, and the API server
+// onlyProven returns a plan without the values that we can't decrypt, unless they are written as they are, and the API server
 // has read them and found them intact.
-func OnlyProven(ctx context.Context, api API, live past.Source, plan *Plan, mode Mode) *Plan {
+func onlyProven(ctx context.Context, api API, live past.Source, plan *Plan, mode writeMode) *Plan {
 	proven := *plan
 	proven.Objects = nil
 	var sealed []Object
 	for _, o := range plan.Objects {
 		if !isEncrypted(o) || o.Stored().Encrypted != nil {
 			proven.Objects = append(proven.Objects, o)
-		} else if mode == Direct {
+		} else if mode == modeDirect {
 			sealed = append(sealed, o)
 		}
 	}
 	var mu sync.Mutex
 	readAll(ctx, api, sealed, func(ctx context.Context, client dynamic.ResourceInterface, o Object, _ string) error {
-		if kv := lastIntact(ctx, client, live, o, plan.RevisionOf(o)); kv != nil && hasValueOf(*kv, o) {
+		if kv := lastIntact(ctx, client, live, o, plan.revisionOf(o)); kv != nil && hasValueOf(*kv, o) {
 			mu.Lock()
 			defer mu.Unlock()
 			proven.Objects = append(proven.Objects, o)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,6 +26,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete/undeletetest"
 )
 
 const (
@@ -170,8 +172,9 @@ func TestAcrossRecoveries(t *testing.T) {
 	first.set("late", "1")
 	first.stop()
 	var hole source.Moment
+	var client *etcd.Client
 	for i, value := range []string{"second", "third"} {
-		client := a.restored(good, restore.DefaultBump)
+		client = a.restored(good, restore.DefaultBump)
 		if i == 0 {
 			hole = now(t)
 		}
@@ -195,23 +198,20 @@ func TestAcrossRecoveries(t *testing.T) {
 	a.wantHistory("web", source.Moment{}, source.AtRevision(bad), "created changed")
 	a.wantHistory("late", wasGood, source.Moment{}, "created restored=true:removed restored=true:none")
 
-	stretch, err := source.OpenStretch(t.Context(), a.spec(), source.AtRevision(deleted), source.Moment{}, func(s *source.Stretch) error {
-		log, err := undelete.ReadLog(t.Context(), s, s, true, s.Prefix, s.First)
-		if err != nil {
-			return err
+	etcdtest.Put(t, client.Raw(), "/registry/namespaces/default", string(registrytest.Stored(t, &corev1.Namespace{})))
+	options := undeletetest.Options(past.Live{Client: client}, undeletetest.All())
+	options.Spec, options.Since.Moment = a.spec(), source.AtRevision(deleted)
+	plan, err := undelete.Prepare(t.Context(), options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, inFirst := range map[string]bool{"early": true, "twice": false} {
+		i := slices.IndexFunc(plan.Objects, func(o undelete.Object) bool { return o.Name == name })
+		if i < 0 || plan.Objects[i].Stored().ModRevision < restore.DefaultBump != inFirst {
+			t.Errorf("%s doesn't come back from its last timeline: %+v", name, plan.Objects)
 		}
-		choice, err := log.Choose(undelete.Filter{Since: s.First})
-		if err != nil {
-			return err
-		}
-		for name, inFirst := range map[string]bool{"early": true, "twice": false} {
-			if at := choice.RevisionOf(registry.Object{Resource: "configmaps", Namespace: "default", Name: name}); at == 0 || at < restore.DefaultBump != inFirst {
-				t.Errorf("%s comes back from revision %d", name, at)
-			}
-		}
-		return nil
-	})
-	if err != nil || stretch.Close() != nil {
+	}
+	if err := plan.Close(); err != nil {
 		t.Error(err)
 	}
 

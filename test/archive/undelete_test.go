@@ -15,9 +15,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete/undeletetest"
 )
 
 // TestUndeleteFromArchive restores a deleted namespace, whose history etcd has compacted, from the
@@ -67,26 +66,15 @@ func TestUndeleteFromArchive(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	archive, list := a.timelines()
-	deletion, err := past.FindArchivedDeletion(t.Context(), archive, list[0], key, false, false, nil, t.TempDir())
-	if err != nil || deletion.Last == nil {
-		t.Fatalf("got %+v, %v", deletion, err)
-	}
-	plan, err := restore.PlanArchive(t.Context(), archive, list[0], restore.When{Revision: segment.Revision(deletion.Whole)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	then, err := past.OpenArchive(t.Context(), archive, plan, t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer then.Close()
 	target := undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
-	undeletion, err := undelete.PlanFrom(t.Context(), past.Join(then, past.Live{Client: client}, deletion.Whole), target, deletion.Whole)
+	options := undeletetest.Options(past.Live{Client: client}, undelete.Selection{Target: target})
+	options.Spec = a.spec()
+	plan, err := undelete.Prepare(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := undeletion.Run(t.Context(), past.Live{Client: client}, nil); err != nil {
+	defer plan.Close()
+	if _, err := undelete.Run(t.Context(), plan); err != nil {
 		t.Fatal(err)
 	}
 	for path, want := range stored {

@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 const tailExample = `  # Show changes as they happen
@@ -183,7 +184,7 @@ func (o *tailOptions) hintUndelete() {
 	if o.prefix != "" {
 		args = append(args, "--etcd-prefix", o.prefix)
 	}
-	undo := cli.UndeleteCommand(o.lost, args...)
+	undo := undelete.Command(o.lost, args...)
 	o.Noticef("%s", command.Textf("hint: to bring back a deleted object, run for example: %s", undo).With(o.HintFlags))
 }
 

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"slices"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -58,16 +57,6 @@ var (
 	recoveryByHand = command.New(command.Nothing, "help", "recovery-by-hand")
 )
 
-// UndeleteCommand returns the command that brings back an object, with more flags.
-func UndeleteCommand(o registry.Object, flags ...string) command.Command {
-	bringBack := []string{"undelete", o.ResourceName() + "/" + o.Name}
-	if o.Namespace != "" {
-		bringBack = append(bringBack, "-n", o.Namespace)
-	}
-	bringBack = append(bringBack, flags...)
-	return command.New(command.Cluster, bringBack...)
-}
-
 // DeletionRank says how likely a user is to want a deleted object back. It is 0 if undelete can't bring it
 // back.
 func DeletionRank(o registry.Object) int {
@@ -86,7 +75,3 @@ func DeletionRank(o registry.Object) int {
 func OwnEtcd(c *connect.Cluster) bool {
 	return c.Kubernetes != nil && c.Name == "main" && (c.Namespace == "" || c.Namespace == metav1.NamespaceSystem)
 }
-
-// CompactionInterval is the default interval at which API servers compact etcd. They keep the revisions of
-// one interval.
-const CompactionInterval = 5 * time.Minute

@@ -23,9 +23,11 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 const statusExample = `  # Is etcd healthy?
@@ -182,7 +184,7 @@ func (o *statusOptions) noteDeletion(ctx context.Context, reached []*connect.Clu
 		return
 	}
 	if namespace := terminatingNamespace(ctx, reached[i].Kubernetes.Client, time.Now()); namespace != "" {
-		undo := cli.UndeleteCommand(registry.Object{Resource: "namespaces", Name: namespace})
+		undo := undelete.Command(registry.Object{Resource: "namespaces", Name: namespace})
 		o.Noticef("%s", command.Textf("note: namespace %s is being deleted. If that is a mistake, bring it back: %s", namespace, undo).With(o.HintFlagsFor(reached[i].Cluster)))
 	}
 }
@@ -363,7 +365,7 @@ func terminatingNamespace(ctx context.Context, client connect.Client, now time.T
 	if err != nil {
 		return ""
 	}
-	since := now.Add(-cli.CompactionInterval)
+	since := now.Add(-past.CompactionInterval)
 	for _, namespace := range list.Items {
 		if at := namespace.DeletionTimestamp; at != nil && at.After(since) {
 			name, since = namespace.Name, at.Time

@@ -3,7 +3,6 @@ package past
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -24,6 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete/undeletetest"
 )
 
 // stage is a real etcd, in which a test plays the API server. Objects are stored as JSON, and named by their paths, such as
@@ -171,7 +171,7 @@ func (s *stage) says(code int, line string, parts ...string) string {
 func (s *stage) accidents(flags ...string) (found []string) {
 	s.t.Helper()
 	out, _ := s.run(0, append([]string{"undelete", "-o", "json"}, flags...)...)
-	var list deletionList
+	var list undelete.Deletions
 	if err := json.Unmarshal([]byte(out), &list); err != nil {
 		s.t.Fatal(err)
 	}
@@ -262,7 +262,7 @@ func TestWholeAccident(t *testing.T) {
 	out, _ := s.run(0, strings.Fields("undelete --since 1m -o json"+atOnce)...)
 	s.want(true, application...)
 	s.want(false, "pods/shop/web-1-a", "jobs/default/done", "replicasets/default/old")
-	var done undeletion
+	var done undelete.Result
 	if err := json.Unmarshal([]byte(out), &done); err != nil {
 		t.Fatal(err)
 	}
@@ -558,31 +558,18 @@ func TestCollectedAfterThePlan(t *testing.T) {
 	s.putValue("secrets/default/late", "k8s:enc:aescbc:v1:key1:late")
 	s.put(claim, ownedBy(owner))
 	s.remove(owner)
-	deletions, err := undelete.ReadLog(t.Context(), s.live, s.live, false, "/registry/", 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	choice, err := deletions.Choose(undelete.Filter{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	run := undelete.Run{Planner: undelete.Planner{Target: choice.Target(), Etcd: s.live, Choice: choice}, Report: func(undelete.Event) {}}
-	if run.Plan, err = run.First(t.Context(), nil); err != nil {
-		t.Fatal(err)
-	}
+	o := undeletetest.Options(s.live, undeletetest.All())
+	o.Check = time.Second
+	plan := s.prepare(o)
 	s.remove("configmaps/default/late", "secrets/default/late")
 	s.mark(claim, ownedBy(owner))
-	done, err := run.Write(t.Context())
-	if err := errors.Join(err, run.Check(t.Context(), time.Second, nil)); err != nil {
-		t.Fatal(err)
+	result, err := undelete.Run(t.Context(), plan)
+	if result == nil || err == nil {
+		t.Fatal(result, err)
 	}
 	s.want(true, owner, "configmaps/default/late", "secrets/default/late")
-	if left := run.Plan.StillDeleted(done); len(left) != 1 || left[0].Name != "data" {
+	if left := result.Missing; len(left) != 1 || left[0].Name != "data" {
 		t.Errorf("still deleted: %v, want the claim", left)
-	}
-	s.mark("configmaps/default/late", ownedBy(owner))
-	if missing, err := run.Plan.MissingIn(t.Context(), s.live); err != nil || len(missing) != 1 || missing[0].Resource != "configmaps" {
-		t.Errorf("missing: %v, %v; want the ConfigMap that is being deleted", missing, err)
 	}
 }
 

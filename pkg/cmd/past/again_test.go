@@ -132,19 +132,20 @@ func TestDependentOfAStuckResourceWasCreatedAgain(t *testing.T) {
 	s.compact()
 	s.remove(settings)
 	s.put(settings, another, `/"data": {"a": "new"}`)
-	target := undelete.NewTarget("/registry", "example.com", registry.Object{Resource: "widgets", Namespace: "default", Name: "big"})
-	target.Cancels = true
-	plan, err := new(undelete.Planner{Target: target, Etcd: s.live, Then: s.live}).Stuck(t.Context())
-	if err != nil || plan == nil || len(plan.Left) != 1 {
-		t.Fatal(plan, err)
+	bigWidget := registry.Object{Resource: "widgets", Namespace: "default", Name: "big"}
+	_, failure := undelete.Run(t.Context(), s.prepare(s.one(undelete.NewTarget("/registry", "example.com", bigWidget))))
+	_, said := clitest.RunError(t.Context(), failure)
+	var revision int64
+	if _, err := fmt.Sscanf(s.printed(said, "its old content"), "revert configmaps/settings -n default --at %d", &revision); err != nil {
+		t.Fatalf("%s: %v", said, err)
 	}
-	if kv, err := past.Get(t.Context(), s.live, "/registry/"+settings, plan.RevisionOf(plan.Left[0].Object)); err != nil || kv == nil || !strings.Contains(string(kv.Value), "old") {
+	if kv, err := past.Get(t.Context(), s.live, "/registry/"+settings, revision); err != nil || kv == nil || !strings.Contains(string(kv.Value), "old") {
 		t.Errorf("revert is led to %+v, %v", kv, err)
 	}
 }
 
 func TestRestAfterAMoment(t *testing.T) {
-	for _, count := range []int{1, fewNames + 1} {
+	for _, count := range []int{1, undelete.FewNames + 1} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
 			s := newStage(t)
 			s.put("configmaps/default/a", web)

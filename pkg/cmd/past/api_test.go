@@ -13,11 +13,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
@@ -142,7 +141,7 @@ func TestEtcdThatCannotBeCompared(t *testing.T) {
 
 func TestKubeconfigThatCannotBeUsed(t *testing.T) {
 	s := newStage(t)
-	const role = "clusterroles/reader"
+	const role, uncompared = "clusterroles/reader", "it is not known whether this etcd is that of your kubeconfig's cluster"
 	const config = `{current-context: %q, contexts: [{name: c, context: {cluster: c, user: u}}], clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}],
   users: [{name: u, user: {%s}}]}`
 	good := s.file("good", fmt.Sprintf(config, "c", ""))
@@ -214,7 +213,7 @@ func TestDiffAndRevertAsJSON(t *testing.T) {
 		{"diff", "", false}, {"revert", "", false},
 	} {
 		out, _ := s.run(0, strings.Fields(fmt.Sprint(step.line, " cm/settings -n default -o json --at ", at))...)
-		var got objectDifference
+		var got undelete.Comparison
 		err := json.Unmarshal([]byte(out), &got)
 		if err != nil || got.Revision != at || got.Changed != step.changed || !strings.Contains(got.Diff, step.diff) || (got.Diff == "") != (step.diff == "") {
 			t.Errorf("%s: %v in:\n%s", step.line, err, out)
@@ -236,27 +235,4 @@ func TestRevertLeavesOutWhatCannotChange(t *testing.T) {
 	s.says(1, revert+" --yes", "except for its UID and .data.address",
 		"--dry-run", " && kubectl delete configmaps/settings -n default && kubectl etcd undelete configmaps/settings")
 	s.says(1, revert+" --yes", "differs only in what can't be changed back: .data.address", "field is immutable")
-}
-
-func TestRevertDoesNotAdviseDeletingANodeOrAVolume(t *testing.T) {
-	session, _, _ := clitest.NewSession(nil)
-	for kind, deletes := range map[string]bool{"Node": false, "PersistentVolume": false, "Service": true} {
-		now, then := &unstructured.Unstructured{}, &unstructured.Unstructured{}
-		now.SetKind(kind)
-		then.SetUID("old")
-		r := reversion{revertOptions: &revertOptions{objectOptions: newObjectOptions(session)}, then: then}
-		if hint := r.forTheRest(now).String(); strings.Contains(hint, "kubectl delete") != deletes {
-			t.Errorf("%s: %s", kind, hint)
-		}
-	}
-}
-
-func TestRevertOfASecretThatBecameImmutable(t *testing.T) {
-	session, _, _ := clitest.NewSession(nil)
-	secret := &unstructured.Unstructured{}
-	secret.SetKind("Secret")
-	r := reversion{revertOptions: &revertOptions{objectOptions: newObjectOptions(session)}, then: secret}
-	if hint := r.forTheRest(secret).String(); !strings.Contains(hint, "kubectl etcd undelete") {
-		t.Error(hint)
-	}
 }

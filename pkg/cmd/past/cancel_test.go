@@ -106,27 +106,17 @@ func TestCancelledResourceGetsItsDependents(t *testing.T) {
 	s.mark(widgetPath, heldWidget)
 	s.remove(secret)
 	target := undelete.NewTarget("/registry", "example.com", registry.Object{Resource: "widgets", Namespace: "default", Name: "big"})
-	target.Cancels = true
-	plan := func() *undelete.Plan {
-		plan, err := new(undelete.Planner{Target: target, Etcd: s.live, Then: s.live}).First(t.Context(), &undelete.Waiting{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return plan
-	}
-	if err := plan().Cancel(t.Context(), s.live); err != nil { // and then the command is killed
-		t.Fatal(err)
-	}
-	if done, err := plan().Run(t.Context(), s.live, nil); err != nil || done.Written != 1 {
-		t.Errorf("%+v, %v", done, err)
+	s.put(widgetPath, heldWidget) // a command has cancelled the deletion, and was then killed
+	if done := s.bringBack(s.prepare(s.one(target))).Outcome; done == nil || done.Written != 1 {
+		t.Errorf("%+v", done)
 	}
 	s.wantGoing(false, widgetPath)
 	s.want(true, secret)
 
 	s.mark(widgetPath, heldWidget)
-	late := plan()
+	late := s.prepare(s.one(target))
 	s.remove(widgetPath)
-	if _, err := late.Run(t.Context(), s.live, nil); err == nil || !strings.Contains(err.Error(), "has ended meanwhile") {
+	if _, err := undelete.Run(t.Context(), late); err == nil || !strings.Contains(err.Error(), "has ended meanwhile") {
 		t.Errorf("a deletion that has ended after the plan: %v", err)
 	}
 }
@@ -224,13 +214,8 @@ func TestResourceStuckBeforeTheHistoryGetsItsDependents(t *testing.T) {
 	s.compact()
 	s.remove(secret, other)
 	target := undelete.NewTarget("/registry", "example.com", registry.Object{Resource: "widgets", Namespace: "default", Name: "big"})
-	target.Cancels = true
-	plan, err := new(undelete.Planner{Target: target, Etcd: s.live, Then: s.live}).Stuck(t.Context())
-	if err != nil || plan == nil {
-		t.Fatal(plan, err)
-	}
-	if _, err := plan.Run(t.Context(), s.live, nil); err != nil || !strings.Contains(fmt.Sprint(plan.Notes), "only in a backup") {
-		t.Errorf("%+v, %v", plan.Notes, err)
+	if notes := s.bringBack(s.prepare(s.one(target))).Plan.Notes; !strings.Contains(fmt.Sprint(notes), "only in a backup") {
+		t.Errorf("%+v", notes)
 	}
 	s.wantGoing(false, widgetPath)
 	s.want(true, secret)

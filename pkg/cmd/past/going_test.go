@@ -5,40 +5,72 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	dynamicfake "k8s.io/client-go/dynamic/fake"
 	"k8s.io/client-go/kubernetes/fake"
+	"k8s.io/client-go/kubernetes/scheme"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete/undeletetest"
 )
+
+// prepare plans with the engine alone, so that a test can act between its calls.
+func (s *stage) prepare(o undelete.Options) *undelete.Plan {
+	s.t.Helper()
+	plan, err := undelete.Prepare(undelete.WithLimits(s.t.Context(), s.limits), o)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return plan
+}
+
+// one returns the options to bring back a target.
+func (s *stage) one(target undelete.Target) undelete.Options {
+	return undeletetest.Options(s.live, undelete.Selection{Target: target})
+}
+
+// bringBack runs a plan, after which nothing may be missing.
+func (s *stage) bringBack(plan *undelete.Plan) *undelete.Result {
+	s.t.Helper()
+	result, err := undelete.Run(undelete.WithLimits(s.t.Context(), s.limits), plan)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return result
+}
 
 // undoWhile brings back a target that has to be waited for. meanwhile plays the controllers, once the user has agreed.
 func (s *stage) undoWhile(target undelete.Target, meanwhile func()) {
 	s.t.Helper()
-	s.undoWith(undelete.Planner{Target: target, Etcd: s.live, Then: s.live}, meanwhile)
+	s.bringBack(s.prepare(s.waitWhile(s.one(target), meanwhile)))
 }
 
-func (s *stage) undoWith(planner undelete.Planner, meanwhile func()) {
-	s.t.Helper()
+// waitWhile lets the user agree to a wait. The test fails unless there is one.
+func (s *stage) waitWhile(o undelete.Options, meanwhile func()) undelete.Options {
 	asked := false
-	run := undelete.Run{Planner: planner, Report: func(undelete.Event) {}}
-	plan, err := run.First(undelete.WithLimits(s.t.Context(), s.limits), &undelete.Waiting{Wait: undelete.Wait{Say: func(string) {}, Agree: func() error {
+	o.User.AgreeToWait = func(context.Context, undelete.Target, bool) error {
 		asked = true
 		meanwhile()
 		return nil
-	}}})
-	if err != nil || !asked {
-		s.t.Fatalf("asked to wait: %t, %v", asked, err)
 	}
-	run.Plan = plan
-	if done, err := run.Write(s.t.Context()); err != nil || len(plan.StillDeleted(done)) > 0 {
-		s.t.Fatalf("still deleted: %v, %v", plan.StillDeleted(done), err)
-	}
+	s.t.Cleanup(func() {
+		if !asked {
+			s.t.Error("nobody was asked to wait")
+		}
+	})
+	return o
 }
 
 // The owner is gone, and its claim waits for a Pod.
@@ -171,26 +203,30 @@ func TestWebhookWaitsForItsPods(t *testing.T) {
 	s.put(service)
 	s.put(webhook, `/"webhooks": [{"clientConfig": {"service": {"namespace": "default", "name": "guard"}}}]`)
 	s.remove(service, webhook)
-	choice := s.chooseAll(s.live)
-	run := undelete.Run{
-		Planner: undelete.Planner{Target: choice.Target(), Etcd: s.live, Choice: choice}, Mode: undelete.Direct,
-		Core: fake.NewClientset().CoreV1(), Report: func(undelete.Event) {}, Log: slog.New(slog.DiscardHandler),
-	}
-	var err error
-	if run.Plan, err = run.First(t.Context(), nil); err != nil {
-		t.Fatal(err)
-	}
-	run.API = func() (undelete.API, error) { return undelete.API{}, errors.ErrUnsupported }
+	o := undeletetest.Options(s.live, undeletetest.All())
+	s.useAPIServer(&o)
 	waited := false
-	run.Plan.Say = func(string) {
-		waited = true
-		s.want(false, webhook)
-		s.put("endpointslices/default/guard-1", `"labels": {"kubernetes.io/service-name": "guard"}`, `/"endpoints": [{}]`)
+	o.User.Notice = func(text command.Text) {
+		if strings.Contains(text.String(), "for a Pod of Service default/guard") {
+			waited = true
+			s.want(false, webhook)
+			s.put("endpointslices/default/guard-1", `"labels": {"kubernetes.io/service-name": "guard"}`, `/"endpoints": [{}]`)
+		}
 	}
-	if _, err := run.Write(t.Context()); err != nil || !waited {
-		t.Errorf("waited: %t, %v", waited, err)
+	s.bringBack(s.prepare(o))
+	if !waited {
+		t.Error("the webhook has not waited")
 	}
 	s.want(true, service, webhook)
+}
+
+// useAPIServer gives the options an API server of this etcd, which knows no other type than namespaces.
+func (s *stage) useAPIServer(o *undelete.Options) {
+	system := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: metav1.NamespaceSystem, UID: ownUID}}
+	api := undelete.API{Client: dynamicfake.NewSimpleDynamicClient(scheme.Scheme, system), Mapper: meta.MultiRESTMapper{}}
+	o.Access = undelete.ByAPIServer
+	o.Clients.API = func() (undelete.API, error) { return api, nil }
+	o.Clients.Core = func() (coreclient.CoreV1Interface, error) { return fake.NewClientset().CoreV1(), nil }
 }
 
 // overtaken is an etcd that has changed since it was asked for its revision, unless head is 0.
@@ -213,34 +249,30 @@ func TestNamespaceGoesWhileTheHistoryIsRead(t *testing.T) {
 			s.put("configmaps/shop/settings")
 			s.mark("namespaces/shop")
 			live := &overtaken{s.live, s.remove("configmaps/shop/settings", "namespaces/shop") - 1}
-			planner := undelete.Planner{Etcd: live, Then: live}
+			var selection undelete.Selection
 			switch by {
 			case "period":
-				planner.Choice = s.chooseAll(live)
-				planner.Target = planner.Choice.Target()
+				selection = undeletetest.All()
 			case "selector":
-				planner.Target = undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces"})
-				planner.Target.Selector.Names = []string{"shop"}
+				selection.Target = undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces"})
+				selection.Target.Selector.Names = []string{"shop"}
 			case "moment":
-				planner.Target, planner.Revision = undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}), live.head-1
+				selection.Target = undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
+				selection.At.Moment = source.AtRevision(live.head - 1)
 			}
-			s.undoWith(planner, func() { live.head = 0 })
+			s.bringBack(s.prepare(s.waitWhile(undeletetest.Options(live, selection), func() { live.head = 0 })))
 			s.want(true, "namespaces/shop", "configmaps/shop/settings")
 		})
 	}
 }
 
-func (s *stage) chooseAll(live past.Source) *undelete.Choice {
+func (s *stage) list(o undelete.Options) *undelete.Deletions {
 	s.t.Helper()
-	deletions, err := undelete.ReadLog(s.t.Context(), live, live, false, "/registry/", 0)
+	list, err := undelete.List(s.t.Context(), o)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	choice, err := deletions.Choose(undelete.Filter{})
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return choice
+	return list
 }
 
 // The collector is late with an object whose owner the user has added to the plan.
@@ -248,29 +280,15 @@ func TestCheckCoversWhatWasIncluded(t *testing.T) {
 	s := newStage(t)
 	const role, late = "clusterroles/reader", "configmaps/default/of-reader"
 	s.put("namespaces/shop")
-	s.put(role)
+	s.put(role, `"annotations": {"meta.helm.sh/release-namespace": "shop"}`)
 	s.put(late, ownedBy(role))
-	stored, err := past.Get(t.Context(), s.live, "/registry/"+role, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
 	s.remove(role, "namespaces/shop")
-	shop := undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
-	run := undelete.Run{Planner: undelete.Planner{Target: shop, Etcd: s.live, Then: s.live}, Report: func(undelete.Event) {}}
-	more := undelete.Kept{Target: undelete.Several("/registry/", []registry.Object{{Resource: "clusterroles", Name: "reader"}}), Values: []past.KeyValue{*stored}}
-	if run.Plan, err = run.First(t.Context(), nil); err == nil {
-		run.Plan, err = run.Plan.With(t.Context(), more, s.live)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	o := s.one(undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
+	o.Check = time.Second
+	o.User.Include = func(context.Context, undelete.Target, []undelete.Object) (bool, error) { return true, nil }
+	plan := s.prepare(o)
 	s.remove(late)
-	if _, err := run.Write(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := run.Check(t.Context(), time.Second, nil); err != nil {
-		t.Fatal(err)
-	}
+	s.bringBack(plan)
 	s.want(true, "namespaces/shop", role, late)
 }
 
@@ -308,10 +326,10 @@ func TestChoiceOfAForgottenDeletion(t *testing.T) {
 	s.put("namespaces/shop")
 	s.put("configmaps/shop/settings")
 	s.mark("namespaces/shop")
-	choice := s.chooseAll(s.live)
+	list := s.list(undeletetest.Options(s.live, undeletetest.All()))
 	s.remove("configmaps/shop/settings", "namespaces/shop")
 	s.compact()
-	if plan, err := new(undelete.Planner{Target: choice.Target(), Etcd: s.live, Choice: choice}).First(t.Context(), nil); !errors.Is(err, past.ErrForgotten) {
+	if plan, err := list.PrepareNewest(t.Context()); !errors.Is(err, past.ErrForgotten) {
 		t.Errorf("got %+v, %v", plan, err)
 	}
 }
@@ -331,14 +349,19 @@ func TestContentOfAnOwnedNamespace(t *testing.T) {
 			s.mark(widgets, stored)
 			s.remove(tenant)
 			s.mark(namespace, ownedBy(tenant))
-			planner := undelete.Planner{Etcd: s.live, Then: s.live}
-			planner.Target = undelete.NewTarget("/registry", "apiextensions.k8s.io", registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"})
+			definition := registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"}
+			o := s.waitWhile(s.one(undelete.NewTarget("/registry", "apiextensions.k8s.io", definition)), func() { s.remove(widgets) })
+			prepare := func(ctx context.Context) (*undelete.Plan, error) { return undelete.Prepare(ctx, o) }
 			if by == "period" {
-				planner.Choice = s.chooseAll(s.live)
-				planner.Target = planner.Choice.Target()
+				o.Selection = undeletetest.All()
+				prepare = s.list(o).PrepareNewest
 			}
 			s.remove(settings, namespace)
-			s.undoWith(planner, func() { s.remove(widgets) })
+			plan, err := prepare(undelete.WithLimits(t.Context(), s.limits))
+			if err != nil {
+				t.Fatal(err)
+			}
+			s.bringBack(plan)
 			s.want(true, widgets, tenant, namespace, settings)
 		})
 	}
@@ -367,19 +390,12 @@ func TestGuessOutlastsACompaction(t *testing.T) {
 	s.put(owner)
 	s.putValue(secret, "k8s:enc:aescbc:v1:key1:of-web")
 	s.remove(owner, secret)
-	web := undelete.NewTarget("/registry", "apps", registry.Object{Resource: "deployments", Namespace: "default", Name: "web"})
-	run := undelete.Run{Planner: undelete.Planner{Target: web, Etcd: s.live, Then: s.live}, Report: func(undelete.Event) {}}
-	var err error
-	if run.Plan, err = run.First(t.Context(), nil); err == nil {
-		_, err = run.Write(t.Context())
+	o := s.one(undelete.NewTarget("/registry", "apps", registry.Object{Resource: "deployments", Namespace: "default", Name: "web"}))
+	o.Check = time.Second
+	o.User.Checking = func() {
+		s.compact()
+		s.remove(secret)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.compact()
-	s.remove(secret)
-	if err := run.Check(t.Context(), time.Second, nil); err != nil {
-		t.Fatal(err)
-	}
+	s.bringBack(s.prepare(o))
 	s.want(true, owner, secret)
 }

@@ -88,11 +88,11 @@ type objectHistory struct {
 
 func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, target undelete.Target) error {
 	if o.spec.Prefix = target.Prefix(); !o.spec.NamesBackup() {
-		live, err := o.etcd(ctx, cluster)
+		live, err := readerOf(ctx, &o.Target, cluster)
 		if err != nil {
 			return err
 		}
-		o.AddEtcd(&o.spec, cluster, live)
+		o.AddEtcd(&o.spec, cluster, past.Decrypt(live, o.keys))
 	}
 	edits, err := source.History(ctx, o.spec, target.Key(), o.moment, o.last, func(edit past.Edit) bool { return o.status || !edit.StatusOnly })
 	if _, ok := errors.AsType[*source.OrderError](err); ok {
@@ -105,7 +105,7 @@ func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, targ
 	if err != nil {
 		return err
 	}
-	found := objectHistory{Object: nameOfTarget(target), From: edits.From, To: edits.To, Changes: append([]source.Edit{}, edits.List...), Breaks: edits.Breaks}
+	found := objectHistory{Object: target.Describe(), From: edits.From, To: edits.To, Changes: append([]source.Edit{}, edits.List...), Breaks: edits.Breaks}
 	found.Begin, found.End, found.ChangedBefore = edits.Begin, edits.End, edits.ChangedBefore
 	return o.Print(render.Object{Kind: "ObjectHistory", Name: target.Name, Value: found}, func(s *render.Screen) {
 		viewHistory(s, found)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // onText is a standard error that calls do when a text is written.
@@ -31,7 +32,7 @@ func (w onText) Write(text []byte) (int, error) {
 func TestResultOfTheCheck(t *testing.T) {
 	s := newStage(t)
 	var paths, named []string
-	for i := range fewNames + 1 {
+	for i := range undelete.FewNames + 1 {
 		paths, named = append(paths, fmt.Sprint("clusterroles/r", i)), append(named, fmt.Sprintf("clusterroles r%d is missing: it was deleted again", i))
 		s.put(paths[i])
 	}
@@ -148,10 +149,10 @@ func TestDeletedJustBeforeTheNamespace(t *testing.T) {
 			}
 			out, all := s.run(1, strings.Fields("undelete -o json "+args+atOnce)...)
 			var done struct {
-				Result  result
+				Result  undelete.Verdict
 				Missing []struct{ Name string }
 			}
-			if err := json.Unmarshal([]byte(out), &done); err != nil || done.Result != resultIncomplete || len(done.Missing) != 3 {
+			if err := json.Unmarshal([]byte(out), &done); err != nil || done.Result != undelete.Incomplete || len(done.Missing) != 3 {
 				t.Fatalf("%v, want 3 missing objects:\n%s", err, all)
 			}
 			s.follow(all)
@@ -169,7 +170,7 @@ func TestDeletedJustBeforeTheOwner(t *testing.T) {
 	s.put(owner)
 	s.put(pod, ownedBy(owner))
 	var owned []string
-	for i := range fewNames + 1 {
+	for i := range undelete.FewNames + 1 {
 		owned = append(owned, fmt.Sprint("configmaps/default/c", i))
 		s.put(owned[i], ownedBy(owner))
 	}

@@ -209,13 +209,6 @@ func (o *objectOptions) resourceOf(ctx context.Context, name schema.GroupResourc
 	return resource.GroupResource(), mapping.Scope.Name() == meta.RESTScopeNameNamespace, nil
 }
 
-// openEarlier calls read with the earlier state of a target, as source.Open does. What is read may get into the cluster.
-func (o *objectOptions) openEarlier(ctx context.Context, c *connect.Cluster, live past.Source, target undelete.Target, read func(*source.State) error) (*source.State, error) {
-	o.spec.Prefix, o.spec.WritesBack = target.Prefix(), true
-	o.AddEtcd(&o.spec, c, live)
-	return source.Open(ctx, o.spec, o.moment, read)
-}
-
 // withTarget opens the etcd that has the object, to read it with or without a certificate, and calls do.
 func (o *objectOptions) withTarget(ctx context.Context, do func(context.Context, *connect.Cluster, undelete.Target) error) (err error) {
 	name := "main"
@@ -254,38 +247,8 @@ func inOtherEtcds(c *connect.Cluster) (types []string) {
 	return slices.Compact(types)
 }
 
-// etcd returns a client for one member that decrypts what it reads.
-func (o *objectOptions) etcd(ctx context.Context, cluster *connect.Cluster) (member, error) {
-	client, err := readerOf(ctx, &o.Target, cluster)
-	if err != nil {
-		return nil, err
-	}
-	return decrypting{past.Decrypt(client, o.keys), client}, nil
-}
-
-type decrypting struct {
-	past.Source
-	writer
-}
-
-// GetMany keeps [past.GetAll] fast.
-func (d decrypting) GetMany(ctx context.Context, wanted []past.Version) ([]*past.KeyValue, error) {
-	return past.GetAll(ctx, d.Source, wanted)
-}
-
-// member is a running etcd, such as [past.Live].
-type member interface {
-	past.Source
-	writer
-}
-
-type writer interface {
-	undelete.Writer
-	Remove(context.Context, past.KeyValue) error
-}
-
 // readerOf returns a client for one member.
-func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (member, error) {
+func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (undelete.Etcd, error) {
 	if client := cluster.Reader(ctx, t.Timeout); client != nil {
 		return past.Live{Client: client}, nil
 	}
@@ -316,48 +279,4 @@ func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (mem
 			rerun.Set("--timeout", rerun.Duration), rerun.Set("--from-file", rerun.File))
 	}
 	return nil, err
-}
-
-// sourceFlags returns the flags with which another command reads the same snapshot or archive.
-func (o *objectOptions) sourceFlags() []string {
-	flags := o.ReadAgain()
-	if o.spec.NamesArchive() {
-		flags = cli.ArchiveArgs(o.spec.Archive)
-	} else if o.file != "" {
-		flags = append([]string{"--from-file", o.file}, o.IdentityArgs()...)
-	}
-	return append(flags, o.keyFlags()...)
-}
-
-func (o *objectOptions) keyFlags() []string {
-	if o.config == "" {
-		return nil
-	}
-	return []string{"--encryption-config", o.config}
-}
-
-// withSource returns one of this group's commands, with the flags that read the same source.
-func (o *objectOptions) withSource(name string, args ...string) command.Command {
-	return o.withPrefix(slices.Concat([]string{name}, args, o.sourceFlags()))
-}
-
-// withEtcd is withSource for the running etcd.
-func (o *objectOptions) withEtcd(name string, args ...string) command.Command {
-	return o.withPrefix(slices.Concat([]string{name}, args, o.keyFlags()))
-}
-
-func (o *objectOptions) withPrefix(bringBack []string) command.Command {
-	if o.prefix != "" {
-		bringBack = append(bringBack, "--etcd-prefix", o.prefix)
-	}
-	return command.New(command.Cluster, bringBack...)
-}
-
-// objectArgs returns the arguments that name an object, for kubectl and for our commands.
-func objectArgs(o registry.Object) []string {
-	args := []string{o.ResourceName() + "/" + o.Name}
-	if o.Namespace != "" {
-		args = append(args, "-n", o.Namespace)
-	}
-	return args
 }

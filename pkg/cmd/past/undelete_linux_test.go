@@ -11,7 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
@@ -19,8 +19,8 @@ func TestUndeleteWrapsItsNotes(t *testing.T) {
 	inner, outer := clitest.OpenTerminal(t)
 	s, _, _ := clitest.NewSession(map[string]string{"COLUMNS": "60"})
 	s.ErrOut = inner
-	u := &undeleter{undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), yes: true}, cluster: &connect.Cluster{}}
-	if err := u.ask(t.Context(), &undelete.Plan{Objects: make([]undelete.Object, 1), DeletedAt: new(time.Now())}); err != nil {
+	o := &undeleteOptions{objectOptions: newObjectOptions(s), yes: true}
+	if err := o.ask(t.Context(), &undelete.Plan{Cautions: undelete.Cautions{PastAdmission: true, ForgottenFrom: time.Now()}}); err != nil {
 		t.Fatal(err)
 	}
 	s.Noticef("end")
@@ -38,15 +38,20 @@ func TestUndeleteWrapsItsNotes(t *testing.T) {
 
 // A wait changes volumes, and may remove objects.
 func TestNoAfterAWait(t *testing.T) {
-	for want, waited := range map[string]*undelete.Waited{"cancelled; nothing was changed": nil, "cancelled; nothing was brought back": {}} {
+	s := newStage(t)
+	shop := s.one(undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
+	s.put("namespaces/shop")
+	s.mark("namespaces/shop")
+	waited := s.prepare(s.waitWhile(shop, func() { s.remove("namespaces/shop") }))
+	for want, plan := range map[string]*undelete.Plan{"cancelled; nothing was changed": s.prepare(shop), "cancelled; nothing was brought back": waited} {
 		inner, outer := clitest.OpenTerminal(t)
-		s, _, _ := clitest.NewSession(nil)
-		s.In, s.ErrOut = inner, inner
+		session, _, _ := clitest.NewSession(nil)
+		session.In, session.ErrOut = inner, inner
 		if _, err := outer.WriteString("n\n"); err != nil {
 			t.Fatal(err)
 		}
-		u := &undeleter{undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s)}, cluster: &connect.Cluster{}, waited: waited}
-		if err := u.ask(t.Context(), &undelete.Plan{Objects: make([]undelete.Object, 1)}); err == nil || err.Error() != want {
+		o := &undeleteOptions{objectOptions: newObjectOptions(session)}
+		if err := o.ask(t.Context(), plan); err == nil || err.Error() != want {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}

@@ -16,10 +16,10 @@ import (
 func (o *undeleteOptions) readManifests(ctx context.Context, namespace string) ([]undelete.Name, error) {
 	reader := undelete.ManifestReader{Namespace: namespace, Recursive: o.recursive, In: o.In}
 	names, err := reader.Read(ctx, o.manifests)
-	for _, skipped := range reader.Skipped[:min(len(reader.Skipped), fewNames)] {
+	for _, skipped := range reader.Skipped[:min(len(reader.Skipped), undelete.FewNames)] {
 		o.Warn(warning.Shortfall("left out: %s", skipped.Error()))
 	}
-	if more := len(reader.Skipped) - fewNames; more > 0 {
+	if more := len(reader.Skipped) - undelete.FewNames; more > 0 {
 		o.Warn(warning.Shortfall("left out for such reasons: %s", etcd.Count(more, "more file")))
 	}
 	for _, skipped := range reader.Skipped {

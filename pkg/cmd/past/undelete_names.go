@@ -24,12 +24,12 @@ type choosing struct {
 	manifests    []string
 	recursive    bool
 	all          bool
-	unreadFiles  []string // see undeletion
+	unreadFiles  []string // the errors of those manifests that can't be read
 
-	several     bool // they are in use
-	lists       bool // nothing is chosen, so the deletions are listed
-	first, last source.Moment
-	filter      undelete.Filter
+	several     bool          // they are in use
+	lists       bool          // nothing is chosen, so the deletions are listed
+	first, last source.Moment // of since and until
+	names       []undelete.Name
 }
 
 // wantsSeveral reports whether the command line means more than objects of one type.
@@ -57,17 +57,14 @@ func (o *undeleteOptions) completeSeveral(ctx context.Context, args []string) (e
 	if err := o.completeType(""); err != nil {
 		return err
 	}
-	if o.first = o.moment; o.at == "" {
-		if o.first, err = o.EarlierFlag("--since", o.since, o.now()); err != nil {
-			return err
-		}
+	o.first, err = o.EarlierFlag("--since", o.since, o.now())
+	if err != nil {
+		return err
 	}
 	if o.last, err = o.EarlierFlag("--until", o.until, o.now()); err != nil {
 		return err
 	}
-	o.filter = undelete.Filter{Labels: o.selector.Labels, All: o.all, Releases: len(o.manifests) > 0, Cancels: !o.throughAPI}
 	if len(args)+len(o.manifests) == 0 {
-		o.filter.Namespace = o.namespace
 		return nil
 	}
 	namespace := o.namespace
@@ -78,13 +75,13 @@ func (o *undeleteOptions) completeSeveral(ctx context.Context, args []string) (e
 		}
 	}
 	if namespace = cmp.Or(namespace, metav1.NamespaceDefault); len(args) == 0 {
-		o.filter.Names, err = o.readManifests(ctx, namespace)
+		o.names, err = o.readManifests(ctx, namespace)
 		return err
 	}
 	if o.everywhere {
 		namespace = ""
 	}
-	o.filter.Names, err = parseNames(args, namespace)
+	o.names, err = parseNames(args, namespace)
 	return err
 }
 

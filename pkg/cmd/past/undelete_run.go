@@ -3,190 +3,109 @@ package past
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
-	"strings"
-	"time"
-
-	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// undeleter brings back one target.
-type undeleter struct {
-	*undeleteOptions
-	cluster   *connect.Cluster
-	client    member
-	marks     *undelete.MarkSource       // client reads through it
-	core      coreclient.CoreV1Interface // nil without an API server
-	target    undelete.Target
-	mode      undelete.Mode
-	then      past.Source // shows the target before its deletion, at revision
-	revision  int64
-	end       int64            // see [source.State]
-	kept      time.Time        // see [source.State]
-	fellBack  bool             // then is a backup that the user has not named
-	backupEnd int64            // the last revision of then, if that is a backup
-	waited    *undelete.Waited // set if objects were still being deleted
-	going     registry.Object  // the first of them
-
-	// For objects of several types:
-	deletions *undelete.Log
-	running   bool // they were read from the running etcd
-	choice    *undelete.Choice
-
-	meant   []registry.Object   // deleted objects with names like one that was not deleted
-	omitted []undelete.Omission // they belong to the target, and the plan lacks them
-	removed []undelete.Object   // from etcd, to end a deletion
-
-	planned     bool // there is something to bring back
-	forgettable bool // some of it is only in the history
-	waiting     bool // the user was asked whether to wait for that
-	written     bool
-	missing     bool // not all objects are back
-	unchecked   bool // the user has ended the check
-
-	closeThen func() error // nil until the source in the then field is opened
-}
-
-func (u *undeleter) close() error {
-	if u.closeThen == nil {
-		return nil
-	}
-	return u.closeThen()
-}
-
-func (u *undeleter) planner() undelete.Planner {
-	return undelete.Planner{Target: u.target, Etcd: u.client, Then: u.then, Revision: u.revision, End: u.end, Choice: u.choice, Going: u.going, Waited: u.waited}
-}
-
-// ask shows the plan, and asks for confirmation.
-func (u *undeleter) ask(ctx context.Context, plan *undelete.Plan) error {
-	if err := u.ShowPlan(func(s *render.Screen) { viewUndeletePlan(s, plan) }); err != nil {
+func (o *undeleteOptions) run(ctx context.Context, cluster *connect.Cluster, target undelete.Target) (err error) {
+	options, err := o.options(ctx, cluster, target)
+	if err != nil {
 		return err
 	}
-	if plan.Checked > 0 && u.mode == undelete.EtcdOnly {
-		u.Noticef("restart the leading kube-controller-manager first, or its garbage collector deletes %s again; see which one leads: kubectl get lease kube-controller-manager -n kube-system; then, on that node: crictl stop $(crictl ps -q --name kube-controller-manager)", etcd.Count(plan.Checked, "object"))
+	if o.lists {
+		return o.list(ctx, options)
 	}
-	if types := slices.DeleteFunc(inOtherEtcds(u.cluster), undelete.IsTransient); len(types) > 0 {
-		u.NoticeWrapped("note: %s are in another etcd, and don't come back with this command", strings.Join(types, ", "))
+	plan, err := undelete.Prepare(ctx, options)
+	if err != nil {
+		return explainOrder(err)
 	}
-	if !u.throughAPI && len(plan.Objects) > 0 {
-		u.NoticeWrapped("note: this writes directly to etcd, so admission webhooks and the audit log don't see it")
+	defer func() { err = errors.Join(err, plan.Close()) }()
+	return o.carryOut(ctx, plan)
+}
+
+// options returns what the command line asks for.
+func (o *undeleteOptions) options(ctx context.Context, cluster *connect.Cluster, target undelete.Target) (undelete.Options, error) {
+	env, err := o.env(ctx, cluster)
+	if err != nil {
+		return undelete.Options{}, err
 	}
-	if at := plan.DeletedAt; at != nil && !u.spec.NamesBackup() && slices.ContainsFunc(plan.Objects, isGone) {
-		u.NoticeWrapped("note: etcd may forget the objects from %s on. This command keeps them in memory until it ends", render.Time(at.Add(cli.CompactionInterval)))
+	env.User.AgreeToWait, env.User.AgreeToRemove, env.User.Checking = o.agreeToWait, o.agreeToRemove, o.announceCheck
+	if !o.yes && !o.dryRun && o.AtTerminal() { // --yes doesn't answer that, because the deletion may have been on purpose
+		env.User.Include = o.include
 	}
-	err := u.Agreed(ctx, "Bring the deleted objects back?", u.yes)
-	if errors.Is(err, cli.ErrCancelled) {
-		return errors.New("cancelled; " + u.nothingDone())
+	target.Selector = o.selector
+	names, err := o.resolveNames(ctx, target.Prefix(), o.names)
+	selection := undelete.Selection{
+		Target: target, Several: o.several, Names: names, Manifests: o.manifests, UnreadFiles: o.unreadFiles, Namespace: o.namespace, All: o.all,
+		At:    undelete.When{Moment: o.moment, Typed: o.at},
+		Since: undelete.When{Moment: o.first, Typed: o.since},
+		Until: undelete.When{Moment: o.last, Typed: o.until},
+	}
+	return undelete.Options{Env: env, Selection: selection, ThroughAPI: o.throughAPI, OtherCluster: o.force, DryRun: o.dryRun, Check: o.wait, Early: o.early}, err
+}
+
+// explainOrder turns a period that ends before it begins into a usage error.
+func explainOrder(err error) error {
+	if _, ok := errors.AsType[*source.OrderError](err); ok {
+		return cli.RunThis(cli.Usagef("--since is too late: %w", err), rerun.Set("--since", rerun.Moment))
 	}
 	return err
 }
 
-// bringBack writes the objects, shows the result, and checks that they stay.
-func (u *undeleter) bringBack(ctx context.Context, plan *undelete.Plan) (err error) {
-	run := &undelete.Run{Planner: u.planner(), Plan: plan, Mode: u.mode, Core: u.core, API: u.api, Early: u.early, Report: u.report, Log: u.Log}
-	run.Remove = u.client.Remove
-	if run.Servers, err = u.servers(u.cluster.Kubernetes); err != nil {
-		return err
+// list shows what was deleted. At a terminal, it offers to bring back the newest accident.
+func (o *undeleteOptions) list(ctx context.Context, options undelete.Options) (err error) {
+	list, unread := undelete.List(ctx, options)
+	if list == nil {
+		return explainOrder(unread)
 	}
-	outcome, err := run.Write(ctx)
-	if harm, ok := errors.AsType[*undelete.HarmError](err); ok {
-		return u.explainHarm(ctx, harm)
+	defer func() { err = errors.Join(err, list.Close()) }()
+	wanted, err := o.showList(ctx, list) // what was read is still shown
+	if !wanted || err != nil {
+		return errors.Join(err, unread)
 	}
-	if partial, ok := errors.AsType[*undelete.WriteError](err); ok {
-		u.nameRest()
-		if ctx.Err() != nil { // the error and its hint are not shown then
-			u.Noticef("%s", command.Textf("note: some of the objects may be back; bring back the rest: %s", u.same()).With(u.HintFlags))
-		}
-		return cli.WithHint(partial.Err, "bring back the rest: %s", u.same())
-	}
+	plan, err := list.PrepareNewest(ctx)
 	if err != nil {
+		return errors.Join(err, unread)
+	}
+	return o.carryOut(ctx, plan)
+}
+
+// showList reports whether the user wants the plan for the newest accident.
+func (o *undeleteOptions) showList(ctx context.Context, list *undelete.Deletions) (bool, error) {
+	err := o.Print(render.Object{Kind: "Deletions", Value: *list}, func(s *render.Screen) { viewDeletions(s, list) })
+	if err != nil || o.Format.Structured() {
+		return false, err
+	}
+	for _, step := range list.NextSteps {
+		o.Noticef("%s", step.With(o.HintFlags))
+	}
+	if !list.CanPrepare() || !o.AtTerminal() || o.dryRun {
+		return false, nil
+	}
+	return o.Confirm(ctx, "Show the plan for the newest now?")
+}
+
+// carryOut shows a plan, asks, runs it, and shows the result.
+func (o *undeleteOptions) carryOut(ctx context.Context, plan *undelete.Plan) error {
+	if all := plan.Cautions.Accidents; all != nil {
+		if err := o.ShowPlan(func(s *render.Screen) { viewAccidents(s, all) }); err != nil {
+			return err
+		}
+		o.NoticeWrapped("note: these are %d separate accidents; for one of them, pass its --since and --until", len(all.Accidents))
+	}
+	if plan.Writes() && !o.dryRun {
+		if err := o.ask(ctx, plan); err != nil {
+			return err
+		}
+	}
+	result, err := undelete.Run(ctx, plan)
+	if result == nil {
 		return err
 	}
-	u.written, u.missing = true, true // until the check shows otherwise
-	planned := *plan                  // the check changes its objects
-	done := undeletion{Plan: &planned, Outcome: &outcome}
-	err = run.Check(ctx, u.wait, u.metadataAPI)
-	if harm, ok := errors.AsType[*undelete.HarmError](err); ok {
-		return u.explainHarm(ctx, harm)
-	}
-	planned.Left, done.Unchecked = plan.Left, u.unchecked
-	if u.unchecked {
-		err = ctx.Err()
-	}
-	if deleted, ok := errors.AsType[*undelete.DeletedError](err); ok {
-		done.DeletedAgain = deleted.Objects
-		err = cli.WithHint(fmt.Errorf("%w: %s", err, nameSome(deleted.Objects)), "unless they were deleted on purpose, %s; then run this again: %s", restartCollector, u.same())
-		err = u.explainSealedOwners(err, deleted.Objects)
-	} else if err != nil && !u.unchecked {
-		u.nameRest()
-		return cli.WithHint(fmt.Errorf("the objects were written, but it is not known whether they have stayed: %w", err), "bring back what is missing: %s", u.same())
-	}
-	u.missing = len(done.missing()) > 0
-	return errors.Join(u.print(done), err, u.stillDeleted(plan, outcome))
-}
-
-// explainHarm says how to remove by hand what the command could not take back.
-func (u *undeleter) explainHarm(ctx context.Context, harm *undelete.HarmError) error {
-	lines := []string{"remove it now, with etcdctl's flags for this etcd:"}
-	for _, key := range harm.Keys {
-		lines = append(lines, "  "+command.Join([]string{"etcdctl", "del", key}))
-	}
-	if ctx.Err() != nil { // the error and its hint are not shown then
-		u.Warn(warning.Advisory("%v", harm))
-		for _, line := range lines {
-			u.Noticef("%s", line)
-		}
-	}
-	return cli.WithHint(harm, "%s", strings.Join(lines, "\n"))
-}
-
-const restartCollector = "restart the leading kube-controller-manager: see which one leads with kubectl get lease kube-controller-manager -n kube-system, and on that node run crictl stop $(crictl ps -q --name kube-controller-manager)"
-
-// report prints what happens while the objects come back.
-func (u *undeleter) report(e undelete.Event) {
-	switch e.Kind {
-	case undelete.Forgetting:
-		u.NoticeWrapped("waiting until Kubernetes' garbage collector has forgotten the deleted owners; this takes about 15 seconds")
-	case undelete.NotForgotten:
-		u.Noticef("note: that has failed (%v); the objects are written anyway, and again if the garbage collector deletes them", e.Err)
-	case undelete.CollectorUnsafe:
-		u.Noticef("note: restart the leading kube-controller-manager soon, or its garbage collector may delete objects again (%v); see which one leads: kubectl get lease kube-controller-manager -n kube-system; then, on that node: crictl stop $(crictl ps -q --name kube-controller-manager)", e.Err)
-	case undelete.Checking:
-		long := "for " + render.Duration(u.wait) + " "
-		if u.early {
-			long = ""
-		}
-		u.NoticeWrapped("the objects are written; checking %sthat they stay; Ctrl-C ends only this check", long)
-	case undelete.CollectorBusy:
-		u.Noticef("this takes longer, because Kubernetes' garbage collector is still busy")
-	case undelete.Collected:
-		u.Noticef("nothing to do: the garbage collector deleted %s again, and this command has undone that: %s", etcd.Count(len(e.Objects), "object"), nameSome(e.Objects))
-	case undelete.CheckedInEtcd:
-		u.Noticef("note: the check looks into etcd, because the API server can't show the objects: %v", e.Err)
-	case undelete.Unchecked:
-		u.unchecked = true
-		u.Noticef("note: the check was ended early; in a minute, look for the objects with kubectl get")
-	case undelete.TakenBack:
-		u.Warn(warning.Advisory("the write of %s was taken back, because %s", nameSome(e.Objects), etcd.Shorten(e.Err)))
-	case undelete.Copying:
-		u.NoticeWrapped("creating %s through the API server instead, with a new UID", nameSome(e.Objects))
-	case undelete.NotReadBack:
-		u.Warn(warning.Advisory("it is not known whether the API server can read %s: %s", nameSome(e.Objects), etcd.Shorten(e.Err)))
-		u.Noticef("check that now, because one value that it can't read keeps it from listing the whole type: %s",
-			command.Join(append([]string{"kubectl", "get"}, objectArgs(e.Objects[0].Object)...)))
-	case undelete.Stayed:
-		u.Noticef("done: the objects are still there")
-	}
+	return errors.Join(o.print(*result), err)
 }

@@ -12,9 +12,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -22,6 +24,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete/undeletetest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
@@ -50,15 +53,17 @@ func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 		s.Kube.KubeConfig, s.Kube.APIServer, s.Kube.CacheDir = new(os.DevNull), new(api.Start(t)), new(t.TempDir())
 		client := fake.NewClientset() // its garbage collector deletes at once
 		client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) { return true, &corev1.ConfigMap{}, nil })
-		u := &undeleter{
-			undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), wait: time.Millisecond},
-			cluster:         &connect.Cluster{Kubernetes: &connect.Kubernetes{Client: client}}, client: live, then: live, target: target, mode: undelete.Direct, core: client.CoreV1(),
-		}
-		plan, err := u.firstPlan(t.Context())
+		o := &undeleteOptions{objectOptions: newObjectOptions(s), wait: time.Millisecond, yes: true}
+		options := undeletetest.Options(live, undelete.Selection{Target: target})
+		options.Access, options.Check = undelete.ByAPIServer, o.wait
+		options.Clients.API, options.Clients.Metadata = o.api, o.metadataAPI
+		options.Clients.Core = func() (coreclient.CoreV1Interface, error) { return client.CoreV1(), nil }
+		options.User.Checking, options.User.Notice = o.announceCheck, func(text command.Text) { s.Noticef("%s", text) }
+		plan, err := undelete.Prepare(t.Context(), options)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, failure := clitest.RunError(t.Context(), u.bringBack(t.Context(), plan))
+		_, failure := clitest.RunError(t.Context(), o.carryOut(t.Context(), plan))
 		if strings.Contains(out.String(), "namespace shop is back") == strings.HasPrefix(test.want, "error") || !strings.Contains(errOut.String()+failure, test.want) {
 			t.Errorf("want %q:\n%s%s%s", test.want, out, errOut, failure)
 		}
@@ -69,12 +74,14 @@ func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 func TestUndeleteNamesOtherEtcds(t *testing.T) {
 	server := discover.APIServer{EtcdOverrides: map[string][]string{"/events": nil, "batch/jobs": nil}}
 	k := &connect.Kubernetes{Found: discover.Found{APIServers: []discover.APIServer{server}}}
-	s, _, errOut := clitest.NewSession(nil)
-	u := &undeleter{
-		undeleteOptions: &undeleteOptions{objectOptions: newObjectOptions(s), yes: true},
-		cluster:         &connect.Cluster{Cluster: discover.Cluster{Name: "main"}, Kubernetes: k},
-	}
-	err := u.ask(t.Context(), &undelete.Plan{Target: undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})})
+	s := newStage(t)
+	s.put("namespaces/shop")
+	s.remove("namespaces/shop")
+	options := s.one(undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
+	options.OtherEtcds = inOtherEtcds(&connect.Cluster{Cluster: discover.Cluster{Name: "main"}, Kubernetes: k})
+	session, _, errOut := clitest.NewSession(nil)
+	o := &undeleteOptions{objectOptions: newObjectOptions(session), yes: true}
+	err := o.ask(t.Context(), s.prepare(options))
 	if said := errOut.String(); err != nil || !strings.Contains(said, "jobs") || strings.Contains(said, "events") {
 		t.Errorf("%v: %s", err, said)
 	}

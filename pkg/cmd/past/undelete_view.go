@@ -15,62 +15,44 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
-// fewNames is how many objects a line names.
-const fewNames = 5
-
-func nameSome(objects []undelete.Object) string { return nameFirst(objects, fewNames) }
-
-func nameFirst(objects []undelete.Object, some int) string {
-	var names []string
-	for _, o := range objects[:min(len(objects), some)] {
-		names = append(names, o.String())
-	}
-	if len(objects) > some {
-		names = append(names, "…")
-	}
-	return strings.Join(names, ", ")
-}
-
-func (o *undeleteOptions) print(done undeletion) error {
-	done.UnreadFiles = o.unreadFiles
-	if !o.dryRun {
-		done = done.judged()
-	}
-	if done.Result == resultOK && len(o.Shortfalls()) > 0 {
-		done.Result = resultIncomplete
+func (o *undeleteOptions) print(done undelete.Result) error {
+	if done.Verdict == undelete.OK && len(o.Shortfalls()) > 0 {
+		done.Verdict = undelete.Incomplete
 	}
 	return o.Print(render.Object{Kind: "Undeletion", Name: done.Plan.Target.Name, Value: done}, func(s *render.Screen) {
 		switch {
 		case done.Outcome != nil:
 			viewUndeleted(s, done)
-		case len(done.Plan.Objects)+len(done.Plan.NewUID) == 0:
+		case !done.Plan.Writes():
 			viewUndeletePlan(s, done.Plan)
-			if len(done.missing())+len(done.UnreadFiles) > 0 {
-				s.Say(2, s.State(string(resultIncomplete), render.Bad), render.Cell{Text: ": this command can't bring back what is missing", Tone: render.Strong})
+			if len(done.Plan.StillDeleted(undelete.Outcome{}))+len(done.UnreadFiles) > 0 {
+				state := s.State(string(undelete.Incomplete), render.Bad)
+				s.Say(2, state, render.Cell{Text: ": this command can't bring back what is missing", Tone: render.Strong})
 				return
 			}
 			s.Line(render.Cell{Text: "there is nothing to bring back", Tone: render.Strong})
 		default:
 			viewUndeletePlan(s, done.Plan)
 			text := "nothing was changed; run the command again without --dry-run to bring them back"
-			if at := done.Plan.DeletedAt; at != nil && !o.spec.NamesBackup() && slices.ContainsFunc(done.Plan.Objects, isGone) {
-				text += fmt.Sprintf(". etcd may forget them from %s on", render.Time(at.Add(cli.CompactionInterval)))
+			if at := done.Plan.Cautions.ForgottenFrom; !at.IsZero() {
+				text += fmt.Sprintf(". etcd may forget them from %s on", render.Time(at))
 			}
 			s.Line(render.Cell{Text: text, Tone: render.Dim})
 		}
 	})
 }
 
-func viewUndeleted(s *render.Screen, done undeletion) {
+func viewUndeleted(s *render.Screen, done undelete.Result) {
 	is := "is"
 	if done.Plan.Target.Name == "" {
 		is = "are"
 	}
 	back := "brought back"
-	if done.Result == resultOK {
-		back = nameOfTarget(done.Plan.Target) + " " + is + " back"
+	if done.Verdict == undelete.OK {
+		back = done.Plan.Target.Describe() + " " + is + " back"
 	}
-	state := s.State(string(done.Result), map[result]render.Tone{resultOK: render.Good, resultIncomplete: render.Bad, resultUnchecked: render.Warn}[done.Result])
+	tones := map[undelete.Verdict]render.Tone{undelete.OK: render.Good, undelete.Incomplete: render.Bad, undelete.NotChecked: render.Warn}
+	state := s.State(string(done.Verdict), tones[done.Verdict])
 	s.Say(2, state, render.Cell{Text: fmt.Sprintf(": %s: %s in %s", back, etcd.Count(done.Outcome.Written, "object"), render.Duration(done.Outcome.Took)), Tone: render.Strong})
 	named := map[registry.Object]bool{}
 	for _, left := range done.Outcome.Conflict {
@@ -88,24 +70,6 @@ func viewUndeleted(s *render.Screen, done undeletion) {
 	}
 }
 
-// nameOfTarget returns for example "namespace shop", "deployment shop/web", or "deployments with app=web in shop".
-func nameOfTarget(target undelete.Target) string {
-	if target.Resource == "" {
-		return "the deleted objects"
-	}
-	if target.Name == "" {
-		name := target.Resource + " " + target.Selector.String()
-		if target.Selector.Labels != nil {
-			name = target.Resource + " with " + target.Selector.String()
-		}
-		if target.Namespace != "" {
-			name += " in " + target.Namespace
-		}
-		return name
-	}
-	return strings.TrimSuffix(target.Resource, "s") + " " + strings.TrimPrefix(target.Namespace+"/"+target.Name, "/")
-}
-
 // viewUndeletePlan shows what comes back, what Kubernetes creates by itself, and what stays deleted.
 func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 	when := fmt.Sprintf("as it was at revision %d", plan.Revision)
@@ -116,7 +80,7 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 	} else if plan.DeletedAt != nil {
 		when = fmt.Sprintf("deleted %s, at %s", cli.ExactlyAgo(time.Since(*plan.DeletedAt)), render.Time(*plan.DeletedAt))
 	}
-	s.Line(render.Cell{Text: nameOfTarget(plan.Target), Tone: render.Strong}, render.Cell{Text: ": " + when})
+	s.Line(render.Cell{Text: plan.Target.Describe(), Tone: render.Strong}, render.Cell{Text: ": " + when})
 	row := func(name, text string) {
 		s.Say(16, render.Cell{Text: fmt.Sprintf("  %-13s ", name), Tone: render.Dim}, render.Cell{Text: text})
 	}
@@ -128,7 +92,7 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 			row("", o.String())
 		}
 	} else if chosen := slices.DeleteFunc(slices.Clone(plan.Objects), func(o undelete.Object) bool { return !plan.Target.Is(o.Object) }); plan.Target.Resource == "" && len(chosen) > 0 {
-		row("among them", nameSome(chosen)+"; -o wide names all")
+		row("among them", undelete.NameSome(chosen)+"; -o wide names all")
 	}
 	if plan.Checked > 0 {
 		row("waits first", fmt.Sprintf("15 seconds, or Kubernetes' garbage collector would delete %s again", etcd.Count(plan.Checked, "object")))
@@ -142,7 +106,7 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 		}
 	}
 	if len(plan.Rebuilt) > 0 {
-		row("recreated", countKinds(objectsOf(plan.Rebuilt))+": Kubernetes does that by itself")
+		row("recreated", countKinds(undelete.ObjectsOf(plan.Rebuilt))+": Kubernetes does that by itself")
 	}
 	for _, left := range plan.NewUID {
 		row("gets a new UID", left.String()+": "+left.Reason)
@@ -155,12 +119,20 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 		row("stays deleted", left.String()+": "+cmp.Or(losses[left.Object.Object], left.Reason)+details(left))
 	}
 	for _, note := range plan.Notes {
-		names := nameFirst(note.Objects, len(note.Objects))
-		if !s.Wide && len(note.Objects) > fewNames {
-			names = fmt.Sprintf("%s (-o wide names all %d)", nameSome(note.Objects), len(note.Objects))
+		names := nameAll(note.Objects)
+		if !s.Wide && len(note.Objects) > undelete.FewNames {
+			names = fmt.Sprintf("%s (-o wide names all %d)", undelete.NameSome(note.Objects), len(note.Objects))
 		}
 		row("note", strings.TrimPrefix(names+": "+note.Text, ": "))
 	}
+}
+
+func nameAll(objects []undelete.Object) string {
+	var names []string
+	for _, o := range objects {
+		names = append(names, o.String())
+	}
+	return strings.Join(names, ", ")
 }
 
 // details returns the end of the reason for an object that another one has replaced. It names no values.
@@ -168,22 +140,14 @@ func details(left undelete.Left) (text string) {
 	if len(left.Differs) == 0 {
 		return ""
 	}
-	text = ": " + strings.Join(left.Differs[:min(len(left.Differs), fewNames)], ", ")
-	if more := len(left.Differs) - fewNames; more > 0 {
+	text = ": " + strings.Join(left.Differs[:min(len(left.Differs), undelete.FewNames)], ", ")
+	if more := len(left.Differs) - undelete.FewNames; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	if left.Volume != "" {
 		return text + "; the old data is on the volume " + left.Volume
 	}
 	return strings.TrimSuffix(text+"; "+left.Risk, "; ")
-}
-
-func objectsOf(left []undelete.Left) []undelete.Object {
-	objects := make([]undelete.Object, len(left))
-	for i, l := range left {
-		objects[i] = l.Object
-	}
-	return objects
 }
 
 // countKinds returns for example "2 deployments, 1 namespace", the most frequent kind first.

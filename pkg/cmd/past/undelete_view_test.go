@@ -11,14 +11,14 @@ import (
 )
 
 func TestAnUndeleteWithAShortfallIsIncomplete(t *testing.T) {
-	for want, said := range map[result]warning.Warning{
-		resultOK: warning.Advisory("it was slow"), resultIncomplete: warning.Shortfall("changes may be missing"),
+	for want, said := range map[undelete.Verdict]warning.Warning{
+		undelete.OK: warning.Advisory("it was slow"), undelete.Incomplete: warning.Shortfall("changes may be missing"),
 	} {
 		s, out, _ := clitest.NewSession(nil)
 		o := &undeleteOptions{}
 		o.Target = cli.NewTarget(s)
 		s.Warn(said)
-		err := o.print(undeletion{Plan: &undelete.Plan{}, Outcome: &undelete.Outcome{}})
+		err := o.print(undelete.Result{Verdict: undelete.OK, Plan: &undelete.Plan{}, Outcome: &undelete.Outcome{}})
 		if err != nil || !strings.HasPrefix(out.String(), string(want)+": ") {
 			t.Errorf("after %q: %v\n%s", said, err, out)
 		}

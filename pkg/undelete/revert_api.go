@@ -17,9 +17,9 @@ import (
 // ErrGone means that the object to compare or change does not exist.
 var ErrGone = errors.New("it does not exist now")
 
-// Owns returns [ErrOtherCluster] if a source's data at a revision is not from the API server's cluster. An etcd can
+// checkSource returns [ErrOtherCluster] if a source's data at a revision is not from the API server's cluster. An etcd can
 // belong to another cluster, such as a tenant's etcd that runs in a pod.
-func (a API) Owns(ctx context.Context, s past.Source, target Target, revision int64) error {
+func (a API) checkSource(ctx context.Context, s past.Source, target Target, revision int64) error {
 	uid, err := clusterUID(ctx, s, target, revision)
 	if err != nil || uid == "" {
 		return err
@@ -34,8 +34,8 @@ func (a API) Owns(ctx context.Context, s past.Source, target Target, revision in
 	return nil
 }
 
-// Now returns the current state of an object, and a client to change it. then is an earlier state.
-func (a API) Now(ctx context.Context, then *unstructured.Unstructured) (*unstructured.Unstructured, dynamic.ResourceInterface, error) {
+// readNow returns the current state of an object, and a client to change it. then is an earlier state.
+func (a API) readNow(ctx context.Context, then *unstructured.Unstructured) (*unstructured.Unstructured, dynamic.ResourceInterface, error) {
 	client, err := a.resource(then.GroupVersionKind(), then.GetNamespace())
 	if err != nil {
 		return nil, nil, err
@@ -50,9 +50,9 @@ func (a API) Now(ctx context.Context, then *unstructured.Unstructured) (*unstruc
 	return now, client, nil
 }
 
-// Reverted returns the object with its earlier content, and with its current status and the current metadata that the
+// revertedTo returns the object with its earlier content, and with its current status and the current metadata that the
 // API server and controllers set.
-func Reverted(now, then *unstructured.Unstructured) *unstructured.Unstructured {
+func revertedTo(now, then *unstructured.Unstructured) *unstructured.Unstructured {
 	reverted := then.DeepCopy()
 	reverted.SetGroupVersionKind(schema.FromAPIVersionAndKind(now.GetAPIVersion(), now.GetKind()))
 	for _, field := range []string{"uid", "resourceVersion", "generation", "creationTimestamp", "managedFields", "deletionTimestamp", "deletionGracePeriodSeconds", "ownerReferences", "finalizers"} {

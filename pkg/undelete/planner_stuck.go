@@ -11,7 +11,7 @@ import (
 
 // Stuck plans to cancel the deletion of a single object that began before the running etcd's history. That needs no
 // backup. It returns nil for any other object, and if the deletion can't be cancelled.
-func (p *Planner) Stuck(ctx context.Context) (*Plan, error) {
+func (p *planner) Stuck(ctx context.Context) (*Plan, error) {
 	now, err := past.Get(ctx, p.Etcd, p.Target.Key(), 0)
 	if err != nil || now == nil {
 		return nil, err
@@ -22,7 +22,7 @@ func (p *Planner) Stuck(ctx context.Context) (*Plan, error) {
 	if _, err := past.FindDeletion(ctx, p.Etcd, now.Key); !errors.Is(err, past.ErrNotDeleted) {
 		return nil, err
 	}
-	kept := Kept{Target: p.Target, Values: []past.KeyValue{*now}, Then: p.Etcd, Revision: now.ModRevision}
+	kept := keptObjects{Target: p.Target, Values: []past.KeyValue{*now}, Then: p.Etcd, Revision: now.ModRevision}
 	if p.Target.Group != "" {
 		dependents, floor, err := p.lostDependents(ctx)
 		if err != nil {
@@ -40,7 +40,7 @@ func (p *Planner) Stuck(ctx context.Context) (*Plan, error) {
 
 // lostDependents returns the objects with any owner that were intact at floor, the start of the running etcd's history,
 // and no longer are.
-func (p *Planner) lostDependents(ctx context.Context) (values []past.KeyValue, floor int64, err error) {
+func (p *planner) lostDependents(ctx context.Context) (values []past.KeyValue, floor int64, err error) {
 	floor, head, err := p.Etcd.Bounds(ctx)
 	if err != nil {
 		return nil, 0, err

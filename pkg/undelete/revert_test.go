@@ -1,4 +1,4 @@
-package past
+package undelete
 
 import (
 	"strings"
@@ -6,8 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 )
 
 // A revert takes what users set, and leaves the object's identity and status.
@@ -20,17 +19,16 @@ func TestReverted(t *testing.T) {
 	}
 	now, then := object("9", "red", "ready"), object("3", "green", "waits")
 	then.SetFinalizers([]string{"a controller has removed this one since"})
-	reverted := undelete.Reverted(now, then)
+	reverted := revertedTo(now, then)
 	if reverted.GetResourceVersion() != "9" || reverted.GetUID() != "u9" || reverted.Object["status"] != "ready" || reverted.GetLabels()["color"] != "green" || len(reverted.GetFinalizers()) != 0 {
 		t.Errorf("got %v", reverted.Object)
 	}
 	difference := func(now, then *unstructured.Unstructured, revert bool) (string, error) {
-		s, out, _ := clitest.NewSession(nil)
-		sides, err := diffSides(now, then, revert)
-		if err == nil {
-			err = showDifference(t.Context(), s, sides)
+		c, err := (&reversion{changes: revert}).compare(now, then)
+		if err != nil {
+			return "", err
 		}
-		return out.String(), err
+		return c.Diff, nil
 	}
 	text, err := difference(now, reverted, true)
 	if err != nil || !strings.Contains(text, "-    color: red\n+    color: green\n") || strings.Contains(text, "password: red") || strings.Contains(text, "password: green") ||
@@ -62,10 +60,26 @@ func TestNullIsNoChange(t *testing.T) {
 			}
 		}
 		for now := range objects {
-			sides, err := diffSides(&objects[now], &objects[1-now], false)
-			if err != nil || (sides[0].text != sides[1].text) != test.differs {
+			sides, err := diffSides(&objects[now], &objects[1-now])
+			if err != nil || (sides[0].Text != sides[1].Text) != test.differs {
 				t.Errorf("%s and %s: %v, %v", test.with, test.without, sides, err)
 			}
+		}
+	}
+}
+
+func TestRevertAdvisesToDeleteOnlyWhatCanComeBack(t *testing.T) {
+	for kind, deletes := range map[string]bool{"Node": false, "PersistentVolume": false, "Service": true, "Secret": true} {
+		now, then := &unstructured.Unstructured{}, &unstructured.Unstructured{}
+		now.SetKind(kind)
+		if kind != "Secret" { // that may have become immutable, and diff hides its values
+			then.SetUID("old")
+		}
+		r := reversion{then: then}
+		r.Flags.Backup = func(source.Spec) []string { return nil }
+		hint := r.forTheRest(now).String()
+		if strings.Contains(hint, "kubectl delete") != deletes || strings.Contains(hint, "kubectl etcd undelete") != deletes {
+			t.Errorf("%s: %s", kind, hint)
 		}
 	}
 }

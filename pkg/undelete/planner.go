@@ -9,14 +9,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// This part of the package runs an undelete from its first plan to its last check. Package undelete has the single steps.
-//
-// A [Planner] makes the plan, and waits for what is still being deleted. [Run.Write] writes the objects in
-// the right order, ahead of Kubernetes' garbage collector. [Run.Check] then watches them, and writes again what the
-// collector has deleted. The package prints nothing: it reports an [Event].
-
-// Planner plans how one target comes back.
-type Planner struct {
+// planner plans how one target comes back.
+type planner struct {
 	Target Target
 	Etcd   Etcd // the running one
 	// Then shows the target before its deletion: at Revision or, if that is 0, just before it.
@@ -25,16 +19,16 @@ type Planner struct {
 	// End is a later revision of Then, or 0. What the target has lost since that one comes back too, as it was there.
 	End int64
 	// Choice has the objects of a target of several types, in place of Then and Revision. It is nil for other targets.
-	Choice *Choice
-	// Going and Waited are set by [Planner.First] if objects were still being deleted. Going is the first of them, and is
+	Choice *logChoice
+	// Going and Waited are set by [planner.First] if objects were still being deleted. Going is the first of them, and is
 	// set before the user is asked.
 	Going  registry.Object
-	Waited *Waited
+	Waited *heldDeletion
 }
 
-// Waiting is what it takes to wait for objects that are still being deleted.
-type Waiting struct {
-	Wait
+// waitPlanning is what it takes to wait for objects that are still being deleted.
+type waitPlanning struct {
+	waitOptions
 	DryRun bool // it plans as if the deletion had ended
 	// Proven returns the part of a plan that is sure to come back. Only that may be removed to end a deletion. It may be nil.
 	Proven func(context.Context, *Plan) (*Plan, error)
@@ -42,11 +36,11 @@ type Waiting struct {
 
 // First makes the first plan. It waits for the objects that are still being deleted: for a namespace or a definition until
 // it is gone, for others only a while. What has not gone by then is named in the plan. It doesn't wait for a deletion that
-// the plan cancels. If waiting is nil, the error for a single object that is being deleted is [ErrTerminating].
-func (p *Planner) First(ctx context.Context, waiting *Waiting) (*Plan, error) {
+// the plan cancels.
+func (p *planner) First(ctx context.Context, waiting waitPlanning) (*Plan, error) {
 	if emptied, err := p.isBeingEmptied(ctx); err != nil {
 		return nil, err
-	} else if emptied && waiting != nil {
+	} else if emptied {
 		return p.afterEmptying(ctx, waiting)
 	}
 	kept, err := p.find(ctx)
@@ -57,10 +51,10 @@ func (p *Planner) First(ctx context.Context, waiting *Waiting) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	going, revision := plan.Going()
-	waits := waiting != nil && len(going) > 0 && !plan.OtherCluster
+	going, revision := plan.goingObjects()
+	waits := len(going) > 0 && !plan.OtherCluster
 	if awaited := waits && slices.Contains(going, p.Target.Object); p.Target.Name != "" && !awaited && !cancels(plan, p.Target.Object) {
-		if err := CheckTerminating(ctx, p.Etcd, p.Target); err != nil { // it can't come back
+		if err := checkTerminating(ctx, p.Etcd, p.Target); err != nil { // it can't come back
 			return nil, err
 		}
 	}
@@ -68,30 +62,30 @@ func (p *Planner) First(ctx context.Context, waiting *Waiting) (*Plan, error) {
 		return plan, nil
 	}
 	p.Going = going[0]
-	return p.await(ctx, p.Etcd, Several(p.Target.Prefix(), going), revision, waiting, func(w *Waited) (*Plan, error) {
-		return plan.After(ctx, nil, p.Etcd, w)
+	return p.await(ctx, p.Etcd, Several(p.Target.Prefix(), going), revision, waiting, func(w *heldDeletion) (*Plan, error) {
+		return plan.replanWith(ctx, keptObjects{Waited: w}, p.Etcd)
 	})
 }
 
-func (p *Planner) find(ctx context.Context) (Kept, error) {
+func (p *planner) find(ctx context.Context) (keptObjects, error) {
 	if p.Choice != nil {
 		return p.Choice.Kept(ctx, p.Etcd)
 	}
-	kept, err := Find(ctx, p.Then, p.Etcd, p.Target, p.Revision)
+	kept, err := findKept(ctx, p.Then, p.Etcd, p.Target, p.Revision)
 	if err != nil || p.End == 0 {
 		return kept, err
 	}
-	later, err := Find(ctx, p.Then, p.Etcd, p.Target, p.End)
+	later, err := findKept(ctx, p.Then, p.Etcd, p.Target, p.End)
 	kept.Values, kept.Last = slices.Concat(later.Values, kept.Values), p.End
 	return kept, err
 }
 
 // isBeingEmptied reports whether the target is one namespace or definition that can come back, and is being deleted.
-func (p *Planner) isBeingEmptied(ctx context.Context) (bool, error) {
-	if p.Target.Name == "" || !(Object{Object: p.Target.Object}).HoldsOthers() {
+func (p *planner) isBeingEmptied(ctx context.Context) (bool, error) {
+	if p.Target.Name == "" || !(Object{Object: p.Target.Object}).holdsOthers() {
 		return false, nil
 	}
-	if err := CheckTerminating(ctx, p.Etcd, p.Target); !errors.Is(err, ErrTerminating) {
+	if err := checkTerminating(ctx, p.Etcd, p.Target); !errors.Is(err, ErrTerminating) {
 		return false, err
 	}
 	then, err := past.Get(ctx, p.Then, p.Target.Key(), p.Revision)
@@ -100,16 +94,16 @@ func (p *Planner) isBeingEmptied(ctx context.Context) (bool, error) {
 
 // afterEmptying is First for a target that is being emptied. Its volumes must be protected soon, so the wait comes
 // first.
-func (p *Planner) afterEmptying(ctx context.Context, waiting *Waiting) (*Plan, error) {
+func (p *planner) afterEmptying(ctx context.Context, waiting waitPlanning) (*Plan, error) {
 	_, head, err := p.Etcd.Bounds(ctx)
 	if err != nil {
 		return nil, err
 	}
 	p.Going = p.Target.Object
-	return p.await(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, p.Revision, waiting, func(w *Waited) (*Plan, error) {
-		kept, err := Find(ctx, p.Then, p.Etcd, p.Target, w.Revision) // memory lacks what was in a namespace that the target owned
-		if err != nil {                                              // etcd may have forgotten it during the wait
-			kept = Kept{Target: p.Target, Then: p.Then, Revision: w.Revision, At: w.Revision, Last: w.Revision, Seen: head}
+	return p.await(ctx, past.Join(p.Then, p.Etcd, p.Revision), p.Target, p.Revision, waiting, func(w *heldDeletion) (*Plan, error) {
+		kept, err := findKept(ctx, p.Then, p.Etcd, p.Target, w.Revision) // memory lacks what was in a namespace that the target owned
+		if err != nil {                                                  // etcd may have forgotten it during the wait
+			kept = keptObjects{Target: p.Target, Then: p.Then, Revision: w.Revision, At: w.Revision, Last: w.Revision, Seen: head}
 		}
 		kept.Waited = w
 		return kept.Plan(ctx, p.Etcd)
@@ -117,10 +111,10 @@ func (p *Planner) afterEmptying(ctx context.Context, waiting *Waiting) (*Plan, e
 }
 
 // await keeps what a deletion removes as it was at a revision, waits for its end, and returns the plan of after.
-func (p *Planner) await(ctx context.Context, s past.Source, going Target, revision int64, waiting *Waiting, after Preview) (_ *Plan, err error) {
-	wait := waiting.Wait
+func (p *planner) await(ctx context.Context, s past.Source, going Target, revision int64, waiting waitPlanning, after previewFunc) (_ *Plan, err error) {
+	wait := waiting.waitOptions
 	wait.Revision = revision
-	wait.Preview = func(w *Waited) (*Plan, error) {
+	wait.Preview = func(w *heldDeletion) (*Plan, error) {
 		plan, err := after(w)
 		if err != nil || waiting.Proven == nil {
 			return plan, err
@@ -128,9 +122,9 @@ func (p *Planner) await(ctx context.Context, s past.Source, going Target, revisi
 		return waiting.Proven(ctx, plan)
 	}
 	if waiting.DryRun {
-		p.Waited, err = Ahead(ctx, s, going, revision)
+		p.Waited, err = awaitAhead(ctx, s, going, revision)
 	} else {
-		p.Waited, err = Await(ctx, s, going, wait)
+		p.Waited, err = awaitDeletion(ctx, s, going, wait)
 	}
 	if err != nil {
 		return nil, err

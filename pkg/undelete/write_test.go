@@ -25,7 +25,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
 
-func TestOrder(t *testing.T) {
+func TestOrderOfTheModes(t *testing.T) {
 	object := func(resource string) Object {
 		return Object{Object: registry.Object{Resource: resource}}
 	}
@@ -40,14 +40,14 @@ func TestOrder(t *testing.T) {
 		NewUID:  []Left{{Object: object("services")}, {Object: object("namespaces")}},
 	}
 	for _, test := range []struct {
-		mode          Mode
+		mode          writeMode
 		before, after []string
 		toEtcd        bool
 		skipped       int
 	}{
-		{mode: Direct, before: []string{"namespaces"}, toEtcd: true, after: []string{"services"}},
-		{mode: EtcdOnly, toEtcd: true, skipped: 2},
-		{mode: ThroughAPI, before: []string{"namespaces", "deployments", "pods", "services"}},
+		{mode: modeDirect, before: []string{"namespaces"}, toEtcd: true, after: []string{"services"}},
+		{mode: modeEtcdOnly, toEtcd: true, skipped: 2},
+		{mode: modeThroughAPI, before: []string{"namespaces", "deployments", "pods", "services"}},
 	} {
 		o := orderOf(plan, test.mode)
 		if !slices.Equal(resources(o.before), test.before) || o.toEtcd != test.toEtcd || !slices.Equal(resources(o.after), test.after) || len(o.skipped) != test.skipped {
@@ -59,7 +59,7 @@ func TestOrder(t *testing.T) {
 const configMaps = "/registry/configmaps/shop/"
 
 // deletedShop starts an etcd in which the namespace shop was deleted with three ConfigMaps, and plans to bring it back.
-func deletedShop(t *testing.T) (*Run, *clientv3.Client) {
+func deletedShop(t *testing.T) (*writeRun, *clientv3.Client) {
 	t.Helper()
 	member := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)
 	live := past.Live{Client: member}
@@ -75,9 +75,10 @@ func deletedShop(t *testing.T) (*Run, *clientv3.Client) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &Run{Planner: Planner{Target: shop, Etcd: live, Then: live}, Report: func(Event) {}, Log: slog.New(slog.DiscardHandler)}
+	r := &writeRun{planner: planner{Target: shop, Etcd: live, Then: live}, Report: func(progress) {}, Log: slog.New(slog.DiscardHandler)}
 	r.API = func() (API, error) { return API{}, errForbidden }
-	if r.Plan, err = r.First(t.Context(), nil); err != nil {
+	r.Plan, err = r.First(t.Context(), waitPlanning{})
+	if err != nil {
 		t.Fatal(err)
 	}
 	return r, raw
@@ -89,30 +90,31 @@ func TestWriteAndTheCollector(t *testing.T) {
 	r, raw := deletedShop(t)
 	for _, test := range []struct {
 		name    string
-		mode    Mode
+		mode    writeMode
 		checked int
 		err     error
 		litter  []string
-		events  []EventKind
+		events  []progressKind
 	}{
-		{name: "no API server", mode: EtcdOnly, checked: 1},
-		{name: "at once", mode: Direct, checked: 1, litter: []string{"500 owners, 0 back",
-			"1 owners, 3 back", "500 owners, 3 back"}, events: []EventKind{Forgetting}},
-		{name: "later", mode: Direct, litter: []string{"1 owners, 3 back", "500 owners, 3 back"}},
+		{name: "no API server", mode: modeEtcdOnly, checked: 1},
+		{name: "at once", mode: modeDirect, checked: 1, litter: []string{"500 owners, 0 back",
+			"1 owners, 3 back", "500 owners, 3 back"}, events: []progressKind{eventForgetting}},
+		{name: "later", mode: modeDirect, litter: []string{"1 owners, 3 back", "500 owners, 3 back"}},
 		{
-			name: "no right", mode: Direct, checked: 1, err: errForbidden,
-			litter: []string{"500 owners, 0 back", "1 owners, 3 back"}, events: []EventKind{Forgetting, NotForgotten, CollectorUnsafe},
+			name: "no right", mode: modeDirect, checked: 1, err: errForbidden,
+			litter: []string{"500 owners, 0 back", "1 owners, 3 back"}, events: []progressKind{eventForgetting, eventNotForgotten, eventCollectorUnsafe},
 		},
 		{
-			name: "a webhook is down", mode: Direct, checked: 1, err: apierrors.NewInternalError(errors.New("failed calling webhook")),
-			litter: append(slices.Repeat([]string{"500 owners, 0 back"}, 3), "1 owners, 3 back"), events: []EventKind{Forgetting, NotForgotten, CollectorUnsafe},
+			name: "a webhook is down", mode: modeDirect, checked: 1, err: apierrors.NewInternalError(errors.New("failed calling webhook")),
+			litter: append(slices.Repeat([]string{"500 owners, 0 back"}, 3), "1 owners, 3 back"),
+			events: []progressKind{eventForgetting, eventNotForgotten, eventCollectorUnsafe},
 		},
 	} {
 		if _, err := raw.Delete(t.Context(), "/registry/", clientv3.WithPrefix()); err != nil {
 			t.Fatal(err)
 		}
 		var litter []string
-		var events []EventKind
+		var events []progressKind
 		client := fake.NewClientset()
 		client.PrependReactor("create", "configmaps", func(action clienttesting.Action) (bool, runtime.Object, error) {
 			object := action.(clienttesting.CreateAction).GetObject().(*corev1.ConfigMap)
@@ -123,7 +125,7 @@ func TestWriteAndTheCollector(t *testing.T) {
 			litter = append(litter, fmt.Sprintf("%d owners, %d back", len(object.OwnerReferences), back.Count))
 			return true, object, test.err // it is not stored, as if it was collected at once
 		})
-		r.Mode, r.Plan.Checked, r.Core, r.Report = test.mode, test.checked, client.CoreV1(), func(e Event) { events = append(events, e.Kind) }
+		r.Mode, r.Plan.Checked, r.Core, r.Report = test.mode, test.checked, client.CoreV1(), func(e progress) { events = append(events, e.Kind) }
 		done, err := r.Write(t.Context())
 		if err != nil || done.Written != 4 || !slices.Equal(litter, test.litter) || !slices.Equal(events, test.events) {
 			t.Errorf("%s: %+v, %v, ConfigMaps %q, events %v", test.name, done, err, litter, events)
@@ -134,9 +136,9 @@ func TestWriteAndTheCollector(t *testing.T) {
 func TestWriteStopsAtAnError(t *testing.T) {
 	t.Parallel()
 	r, raw := deletedShop(t)
-	r.Mode, r.Plan.NewUID = Direct, []Left{{Object: Object{Object: shop.Object}}}
+	r.Mode, r.Plan.NewUID = modeDirect, []Left{{Object: Object{Object: shop.Object}}}
 	_, err := r.Write(t.Context())
-	if _, ok := errors.AsType[*WriteError](err); !ok || !errors.Is(err, errForbidden) {
+	if _, ok := errors.AsType[*writeError](err); !ok || !errors.Is(err, errForbidden) {
 		t.Errorf("got %v", err)
 	}
 	if back, err := raw.Get(t.Context(), configMaps, clientv3.WithPrefix()); err != nil || back.Count != 0 {
@@ -149,17 +151,17 @@ func TestWhatIsChecked(t *testing.T) {
 	errConnects := errors.New("it connects")
 	a, b := Object{Object: registry.Object{Name: "a"}}, Object{Object: registry.Object{Name: "b"}}
 	for _, test := range []struct {
-		mode      Mode
+		mode      writeMode
 		wait      time.Duration
 		conflicts []Left
 		want      error
 	}{
-		{Direct, time.Minute, []Left{{Object: a}}, errConnects},
-		{Direct, time.Minute, []Left{{Object: a}, {Object: b}}, nil},
-		{Direct, 0, nil, nil},
-		{ThroughAPI, time.Minute, nil, nil},
+		{modeDirect, time.Minute, []Left{{Object: a}}, errConnects},
+		{modeDirect, time.Minute, []Left{{Object: a}, {Object: b}}, nil},
+		{modeDirect, 0, nil, nil},
+		{modeThroughAPI, time.Minute, nil, nil},
 	} {
-		r := &Run{Plan: &Plan{Objects: []Object{a, b}}, Mode: test.mode, conflicts: test.conflicts}
+		r := &writeRun{Plan: &Plan{Objects: []Object{a, b}}, Mode: test.mode, conflicts: test.conflicts}
 		err := r.Check(t.Context(), test.wait, func() (metadata.Interface, meta.RESTMapper, error) { return nil, nil, errConnects })
 		if !errors.Is(err, test.want) || len(r.Plan.Objects) != 2-len(test.conflicts) {
 			t.Errorf("%+v: %v, with the objects %v", test, err, r.Plan.Objects)
@@ -177,7 +179,7 @@ func TestCheckInEtcd(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := r.Check(t.Context(), time.Millisecond, nil)
-	if deleted, ok := errors.AsType[*DeletedError](err); !ok || len(deleted.Objects) != 1 {
+	if deleted, ok := errors.AsType[*deletedError](err); !ok || len(deleted.Objects) != 1 {
 		t.Errorf("got %v", err)
 	}
 }
@@ -211,9 +213,8 @@ func TestFirstPlanOfATerminatingNamespace(t *testing.T) {
 	namespace.DeletionTimestamp = new(metav1.Now())
 	etcdtest.Put(t, raw, shop.Key(), string(registrytest.Stored(t, namespace)))
 	errNo := errors.New("no")
-	for want, waiting := range map[error]*Waiting{ErrTerminating: nil, errNo: {Wait: Wait{Agree: func() error { return errNo }}}} {
-		if _, err := r.First(t.Context(), waiting); !errors.Is(err, want) || r.Waited != nil {
-			t.Errorf("%v, want %v", err, want)
-		}
+	declined := waitPlanning{waitOptions: waitOptions{Agree: func() error { return errNo }}}
+	if _, err := r.First(t.Context(), declined); !errors.Is(err, errNo) || r.Waited != nil {
+		t.Errorf("%v, want %v", err, errNo)
 	}
 }

@@ -12,91 +12,88 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// Mode is how the objects come back.
-type Mode int
+// writeMode is how the objects come back.
+type writeMode int
 
 // The modes.
 const (
-	// EtcdOnly writes to etcd, and knows no API server.
-	EtcdOnly Mode = iota
-	// Direct writes to etcd while its API servers and controllers run.
-	Direct
-	// ThroughAPI creates copies through the API server, with new UIDs.
-	ThroughAPI
+	// modeEtcdOnly writes to etcd, and knows no API server.
+	modeEtcdOnly writeMode = iota
+	// modeDirect writes to etcd while its API servers and controllers run.
+	modeDirect
+	// modeThroughAPI creates copies through the API server, with new UIDs.
+	modeThroughAPI
 )
 
-// Run brings back the objects of a plan. Call Write, and then Check.
-type Run struct {
-	Planner // that has made Plan
+// writeRun brings back the objects of a plan. Call Write, and then Check.
+type writeRun struct {
+	planner // that has made Plan
 	Plan    *Plan
-	Mode    Mode
+	Mode    writeMode
 
-	Core    coreclient.CoreV1Interface // needed only for Direct
-	API     func() (API, error)        // not called for EtcdOnly
+	Core    coreclient.CoreV1Interface // needed only for modeDirect
+	API     func() (API, error)        // not called for modeEtcdOnly
 	Servers Servers
-	// Remove deletes a key unless it has changed, as [past.Live.Remove] does. It takes back what the API server can't read.
-	Remove func(context.Context, past.KeyValue) error
 	// Early lets the check end as soon as the garbage collector can delete none of the objects.
 	Early bool
 
-	Report func(Event)
+	Report func(progress)
 	Log    *slog.Logger
 
 	latest    *Plan // the last plan of the check; nil before the first
 	conflicts []Left
-	garbage   []*Garbage // gone once the collector can delete no more of the objects; nil if unknown
+	garbage   []*garbageMap // gone once the collector can delete no more of the objects; nil if unknown
 }
 
-// WriteError means that only some of the objects may be back. Another run brings back the rest.
-type WriteError struct{ Err error }
+// writeError means that only some of the objects may be back. Another run brings back the rest.
+type writeError struct{ Err error }
 
-func (e *WriteError) Error() string { return e.Err.Error() }
-func (e *WriteError) Unwrap() error { return e.Err }
+func (e *writeError) Error() string { return e.Err.Error() }
+func (e *writeError) Unwrap() error { return e.Err }
 
 // Write brings the objects back, and gives protected volumes their reclaim policy again. It takes back what the API server
 // then can't read, also after an error or an interrupt.
-func (r *Run) Write(ctx context.Context) (Outcome, error) {
-	if r.Mode != ThroughAPI {
-		if err := r.Plan.Cancel(ctx, r.Etcd); err != nil {
-			return Outcome{}, &WriteError{err}
+func (r *writeRun) Write(ctx context.Context) (Outcome, error) {
+	if r.Mode != modeThroughAPI {
+		if err := r.Plan.cancelDeletions(ctx, r.Etcd); err != nil {
+			return Outcome{}, &writeError{err}
 		}
 	}
-	if r.Mode == Direct {
+	if r.Mode == modeDirect {
 		if r.Servers == nil {
 			r.Servers = Servers{}
 		}
-		if err := r.Plan.AwaitKubelets(ctx, r.Etcd); err != nil {
+		if err := r.Plan.awaitKubelets(ctx, r.Etcd); err != nil {
 			return Outcome{}, err
 		}
 	}
-	if r.Mode == Direct && r.Plan.Checked > 0 {
-		r.Report(Event{Kind: Forgetting})
+	if r.Mode == modeDirect && r.Plan.Checked > 0 {
+		r.Report(progress{Kind: eventForgetting})
 		if err := r.forget(ctx); ctx.Err() != nil {
 			return Outcome{}, ctx.Err()
 		} else if err != nil {
-			r.Report(Event{Kind: NotForgotten, Err: err})
+			r.Report(progress{Kind: eventNotForgotten, Err: err})
 		}
 	}
 	done, err := r.write(ctx, orderOf(r.Plan, r.Mode))
 	unreadable := false
-	if r.Mode != ThroughAPI {
+	if r.Mode != modeThroughAPI {
 		var readErr error
 		unreadable, readErr = r.readBack(ctx, &done)
 		err = errors.Join(readErr, err)
 	}
 	if err != nil {
-		return done, &WriteError{err}
+		return done, &writeError{err}
 	}
 	r.conflicts = done.Conflict
-	if r.Mode == Direct {
-		r.Plan.Record(ctx, r.Core, r.Log)
-		if err := r.litter(ctx); err != nil && r.Plan.Collectable() > 0 {
-			r.Report(Event{Kind: CollectorUnsafe, Err: err})
+	if r.Mode == modeDirect {
+		r.Plan.recordEvent(ctx, r.Core, r.Log)
+		if err := r.litter(ctx); err != nil && r.Plan.collectable() > 0 {
+			r.Report(progress{Kind: eventCollectorUnsafe, Err: err})
 		}
 	}
 	if r.Waited != nil && !unreadable { // otherwise a claim may lack its owner, and be deleted again
@@ -115,11 +112,11 @@ const (
 )
 
 // forget waits until the garbage collector has forgotten the deleted owners.
-func (r *Run) forget(ctx context.Context) error {
+func (r *writeRun) forget(ctx context.Context) error {
 	asking, cancel := context.WithTimeout(ctx, garbageLimit)
 	defer cancel()
 	for try := 1; ; try++ {
-		garbage, err := Forget(asking, r.Core)
+		garbage, err := forgetOwners(asking, r.Core)
 		if err == nil {
 			return garbage.Wait(ctx)
 		}
@@ -131,16 +128,17 @@ func (r *Run) forget(ctx context.Context) error {
 
 // litter creates the garbage for the check. The collector may have found an owner missing until the write, and check its
 // objects at any later time, for example when a Pod is relabeled.
-func (r *Run) litter(ctx context.Context) error {
+func (r *writeRun) litter(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, garbageLimit)
 	defer cancel()
 	r.garbage = nil
-	caughtUp, err := CatchUp(ctx, r.Core, len(r.Plan.Objects))
+	caughtUp, err := catchUpCollector(ctx, r.Core, len(r.Plan.Objects))
 	if err != nil {
 		return err
 	}
-	forgotten, err := Forget(ctx, r.Core)
-	if r.garbage = []*Garbage{caughtUp}; err == nil && r.Plan.Collectable() > 0 {
+	forgotten, err := forgetOwners(ctx, r.Core)
+	r.garbage = []*garbageMap{caughtUp}
+	if err == nil && r.Plan.collectable() > 0 {
 		r.garbage = append(r.garbage, forgotten)
 	} else if err != nil {
 		r.garbage = nil
@@ -158,25 +156,25 @@ type order struct {
 
 // orderOf returns the order of a plan's writes. Of the objects that need a new UID, namespaces and definitions come
 // first, because the others can't exist without them.
-func orderOf(plan *Plan, mode Mode) order {
+func orderOf(plan *Plan, mode writeMode) order {
 	var first, last []Object
 	for _, left := range plan.NewUID {
-		if left.HoldsOthers() {
+		if left.holdsOthers() {
 			first = append(first, left.Object)
 		} else {
 			last = append(last, left.Object)
 		}
 	}
 	switch mode {
-	case ThroughAPI: // all at once, so that dependents get the new UIDs of their owners
+	case modeThroughAPI: // all at once, so that dependents get the new UIDs of their owners
 		return order{before: slices.Concat(first, plan.Objects, last)}
-	case EtcdOnly:
+	case modeEtcdOnly:
 		return order{toEtcd: true, skipped: slices.Clone(plan.NewUID)}
 	}
 	return order{before: first, toEtcd: true, after: last}
 }
 
-func (r *Run) write(ctx context.Context, o order) (Outcome, error) {
+func (r *writeRun) write(ctx context.Context, o order) (Outcome, error) {
 	done := Outcome{Conflict: o.skipped}
 	add := func(part Outcome, err error) error {
 		done.Written += part.Written
@@ -186,7 +184,7 @@ func (r *Run) write(ctx context.Context, o order) (Outcome, error) {
 	}
 	err := add(r.create(ctx, o.before))
 	if err == nil && o.toEtcd {
-		err = add(r.Plan.Run(ctx, r.Etcd, r.Servers))
+		err = add(r.Plan.writeToEtcd(ctx, r.Etcd, r.Servers))
 	}
 	if err == nil {
 		err = add(r.create(ctx, o.after))
@@ -195,7 +193,7 @@ func (r *Run) write(ctx context.Context, o order) (Outcome, error) {
 }
 
 // create creates objects through the API server.
-func (r *Run) create(ctx context.Context, objects []Object) (done Outcome, err error) {
+func (r *writeRun) create(ctx context.Context, objects []Object) (done Outcome, err error) {
 	if len(objects) == 0 {
 		return done, nil
 	}
@@ -204,8 +202,8 @@ func (r *Run) create(ctx context.Context, objects []Object) (done Outcome, err e
 		return done, err
 	}
 	api.Servers = r.Servers
-	err = Retry(ctx, r.Plan.Say, func() (err error) {
-		done, err = api.Create(ctx, objects)
+	err = retry(ctx, r.Plan.say, func() (err error) {
+		done, err = api.createCopies(ctx, objects)
 		return err
 	})
 	if err == nil {
@@ -215,14 +213,14 @@ func (r *Run) create(ctx context.Context, objects []Object) (done Outcome, err e
 }
 
 // giveBack gives the fields of the copies that were made their earlier managers. The objects are complete without that.
-func (r *Run) giveBack(ctx context.Context, api API, objects []Object, done Outcome) {
+func (r *writeRun) giveBack(ctx context.Context, api API, objects []Object, done Outcome) {
 	left := map[registry.Object]bool{}
 	for _, l := range done.Conflict {
 		left[l.Object.Object] = true
 	}
 	made := slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return left[o.Object] })
-	if err := api.GiveBack(ctx, made); err != nil && r.Plan.Say != nil {
-		r.Plan.Say(warning.AdvisoryLine("%s still manages fields of the new objects, so the next server-side apply may need --force-conflicts: %s",
-			FieldManager, etcd.Shorten(err)))
+	if err := api.giveBackAll(ctx, made); err != nil && r.Plan.say != nil {
+		r.Plan.say(warning.AdvisoryLine("%s still manages fields of the new objects, so the next server-side apply may need --force-conflicts: %s",
+			fieldManager, etcd.Shorten(err)))
 	}
 }

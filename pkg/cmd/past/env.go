@@ -1,0 +1,146 @@
+package past
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/discovery/cached/memory"
+	"k8s.io/client-go/dynamic"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/metadata"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/restmapper"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+)
+
+// env returns what package undelete needs of a cluster, the flags and the terminal.
+func (o *objectOptions) env(ctx context.Context, cluster *connect.Cluster) (undelete.Env, error) {
+	live, err := readerOf(ctx, &o.Target, cluster)
+	if err != nil {
+		return undelete.Env{}, err
+	}
+	o.AddEtcd(&o.spec, cluster, live)
+	return undelete.Env{
+		Etcd: live, Access: accessTo(cluster), Timeout: o.Timeout, OtherEtcds: inOtherEtcds(cluster), Spec: o.spec, Log: o.Log,
+		Clients: undelete.Clients{
+			API: o.api, Core: o.coreAPI, Metadata: o.metadataAPI, Timeout: connect.APITimeout,
+			Servers:       func() (undelete.Servers, error) { return o.servers(cluster.Kubernetes) },
+			HasKubeconfig: o.HasKubeconfig(), NamesKubeconfig: o.NamesKubeconfig(),
+		},
+		Flags: undelete.Flags{Backup: o.backupFlags, EncryptionConfig: o.config, EtcdPrefix: o.prefix},
+		User:  undelete.User{Say: func(text string) { o.NoticeWrapped("%s", text) }, Notice: o.spec.Notice, Warn: o.Warn},
+	}, nil
+}
+
+// backupFlags returns the flags with which another command reads the same snapshot or archive.
+func (o *objectOptions) backupFlags(spec source.Spec) []string {
+	switch {
+	case spec.NamesArchive():
+		return cli.ArchiveArgs(spec.Archive)
+	case o.file != "":
+		return append([]string{"--from-file", o.file}, o.IdentityArgs()...)
+	}
+	return o.ReadAgain()
+}
+
+// accessTo returns how an etcd was chosen.
+func accessTo(c *connect.Cluster) undelete.Access {
+	switch {
+	case c.Kubernetes != nil && c.Name == "main":
+		return undelete.ByAPIServer
+	case c.Kubernetes != nil:
+		return undelete.InCluster
+	case c.Transport == connect.OnNode:
+		return undelete.ByNode
+	}
+	return undelete.ByAddress
+}
+
+// coreAPI returns a client for namespaces, volumes, ConfigMaps and Events.
+func (o *objectOptions) coreAPI() (coreclient.CoreV1Interface, error) {
+	config, err := o.RESTConfig()
+	if err != nil {
+		return nil, err
+	}
+	config.QPS, config.Timeout = -1, cmp.Or(config.Timeout, connect.APITimeout)
+	return coreclient.NewForConfig(config)
+}
+
+// servers returns the API servers of the cluster. k is nil if etcd was not found through them.
+func (o *objectOptions) servers(k *connect.Kubernetes) (undelete.Servers, error) {
+	if k == nil { // the kubeconfig leads to only one of them, so there is a pause instead
+		return nil, nil
+	}
+	config, err := o.RESTConfig()
+	if err != nil {
+		return nil, err
+	}
+	configs := map[string]*rest.Config{}
+	for _, server := range k.APIServers {
+		if server.Pod == "" { // no port-forward leads to it, so there is a pause too
+			return undelete.Servers{}, nil
+		}
+		if server.URL != "" {
+			configs[server.Pod] = k.ServerConfig(config, server)
+		}
+	}
+	if len(configs) == 0 {
+		configs[config.Host] = config
+	}
+	servers := undelete.Servers{}
+	for name, config := range configs {
+		config.Timeout = connect.APITimeout
+		client, err := discovery.NewDiscoveryClientForConfig(config)
+		if err != nil {
+			return nil, fmt.Errorf("make Kubernetes client: %w", err)
+		}
+		servers[name] = restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(client))
+	}
+	return servers, nil
+}
+
+// api returns a client for objects of any type.
+func (o *objectOptions) api() (undelete.API, error) {
+	config, err := o.RESTConfig()
+	if err != nil {
+		return undelete.API{}, err
+	}
+	config.QPS = -1 // requests are sent one by one, and the default allows only 5 a second
+
+	config.Timeout = cmp.Or(config.Timeout, time.Minute) // the API server's own limit, which a proxy before it may lack
+	client, err := dynamic.NewForConfig(config)
+	if err != nil {
+		return undelete.API{}, fmt.Errorf("make Kubernetes client: %w", err)
+	}
+	types, err := o.Kube.ToDiscoveryClient()
+	if err != nil {
+		return undelete.API{}, fmt.Errorf("ask for the API's resources: %w", err)
+	}
+	return undelete.API{Client: client, Mapper: explainingMapper{restmapper.NewDeferredDiscoveryRESTMapper(types), types}}, nil
+}
+
+// metadataAPI returns a client that lists the names of objects of any type.
+func (o *objectOptions) metadataAPI() (metadata.Interface, meta.RESTMapper, error) {
+	config, err := o.RESTConfig()
+	if err != nil {
+		return nil, nil, err
+	}
+	config.QPS = -1
+	client, err := metadata.NewForConfig(config)
+	if err != nil {
+		return nil, nil, fmt.Errorf("make Kubernetes client: %w", err)
+	}
+	mapper, err := o.Kube.ToRESTMapper()
+	if err != nil {
+		return nil, nil, fmt.Errorf("ask for the API's resources: %w", err)
+	}
+	return client, mapper, nil
+}

@@ -1,0 +1,32 @@
+// Package undelete brings deleted Kubernetes objects back, and changes existing ones back to an earlier state.
+//
+// A deleted object comes back exactly as it was: its stored bytes are written into etcd again, under the same key. The API
+// servers' watches then deliver it like a new object, with its old UID. So owner references still resolve, a released volume
+// binds to its claim again, tokens stay valid, and no controller builds anything twice.
+//
+// # The calls
+//
+//	undelete TYPE/NAME   Prepare, then Run
+//	undelete             List, and perhaps Deletions.PrepareNewest, then Run
+//	revert               PrepareRevert, then Revert
+//	diff                 Compare, or CompareAll
+//
+// The first call decides all, and returns a value to show. The caller asks the user, and passes that value to the second.
+// Each gets an [Env]: the running etcd, clients for its API server, where to read the past, and a [User]. The package prints
+// nothing and connects to nothing. Its errors carry their hints. It reads the past only through [past.Source], so etcd's own
+// history, a snapshot and an archive are all the same to it.
+//
+// # The way of an undelete
+//
+//  1. Is this the etcd of the kubeconfig's cluster? The answer chooses the mode of the write: mode.go.
+//  2. What was deleted? For one type, two revisions are compared: prepare_one.go and find.go. For a period or several types,
+//     the history becomes a log that knows which deletion followed from which: prepare_several.go and accident_*.go. Either
+//     way the values are then in memory (kept.go), because etcd may forget them at any time.
+//  3. What may come back? judge.go decides for each object, and gives a reason for each that stays deleted.
+//  4. A deletion that has not ended is cancelled (cancel.go), or waited for (prepare_wait.go and terminating.go). That wait is
+//     the only part of [Prepare] that changes the cluster, and the user is asked first.
+//  5. [Run] writes owners first, and ahead of Kubernetes' garbage collector. It takes back what the API server can't read, and
+//     then checks that the objects stay: write_*.go.
+//
+// hints_*.go have the next step for each way in which this can fail. revert_*.go write only through the API server.
+package undelete

@@ -1,0 +1,92 @@
+package undelete
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+)
+
+// afterList returns the notes and hints that follow a list.
+func (u *undeleter) afterList(list *Deletions) (steps []command.Text) {
+	var begun []command.Text
+	if len(list.Begun) > 0 {
+		begun = append(begun, command.Textf("hint: name each of the earlier deletions alone; it may need an older backup: %s", u.alone(list.Begun[0].Object)))
+	}
+	if len(list.Accidents) == 0 {
+		return append(begun, u.afterEmptyList(list)...)
+	}
+	newest, oldest := list.Accidents[0], list.Accidents[len(list.Accidents)-1]
+	if !list.CanPrepare() {
+		return []command.Text{u.byNameHint(newest)}
+	}
+	if u.running && u.At.IsZero() { // or the log doesn't show the last compaction
+		when := forgetting(u.deletions.TimeOf(u.deletions.From), oldest.At, list.Now)
+		steps = append(steps, command.Textf("note: %s; a snapshot keeps them for --from-file: %s", when, command.New(command.Cluster, "backup")))
+	}
+	steps = append(steps, command.Textf("hint: bring back the newest: %s", u.accidentCommand(newest)))
+	if !oldest.Before.IsZero() {
+		steps = append(steps, u.byNameHint(oldest))
+	}
+	return append(steps, begun...)
+}
+
+func (u *undeleter) afterEmptyList(list *Deletions) (steps []command.Text) {
+	if n := len(list.Unreturned); n > 0 {
+		steps = append(steps, command.Textf("hint: bring back each that you need by its name: %s", u.alone(list.Unreturned[n-1].Object)))
+	}
+	if u.running {
+		steps = append(steps, command.Textf("hint: for older deletions, add %s or --from-file; see your backups: %s",
+			u.flagForArchive(), command.New(command.FoundArchive, "backups")))
+	}
+	return steps
+}
+
+// byNameHint says how the objects of an older backup come back.
+func (u *undeleter) byNameHint(a Accident) command.Text {
+	return command.Textf("hint: bring back each that you need from the older backups by its name: %s", u.alone(a.Roots[0].Object))
+}
+
+// flagForArchive returns the flag that is missing for an archive to be read.
+func (u *undeleter) flagForArchive() string {
+	if len(u.Spec.Archive.Identities) == 0 {
+		return "the archive's key in --identity,"
+	}
+	if !u.At.IsZero() {
+		return "an earlier --at,"
+	}
+	return "--archive"
+}
+
+func (u *undeleter) accidentCommand(a Accident) command.Command {
+	args := []string{"--since", strconv.FormatInt(a.Since, 10), "--until", strconv.FormatInt(a.Until, 10)}
+	if u.Namespace != "" {
+		args = append(args, "-n", u.Namespace)
+	}
+	if u.filter.Labels != nil {
+		args = append(args, "-l", u.filter.Labels.String())
+	}
+	if u.All {
+		args = append(args, "--all")
+	}
+	return u.again(args...)
+}
+
+// forgetting says when etcd forgets a deletion. Each compaction goes up to the time of the one before it, and floor is
+// where the last one went.
+func forgetting(floor, deleted, now time.Time) string {
+	next := floor.Add(2 * past.CompactionInterval)
+	if deleted.After(floor.Add(past.CompactionInterval)) {
+		next = next.Add(past.CompactionInterval)
+	}
+	switch left := next.Sub(now); {
+	case now.IsZero() || left < -time.Minute: // the API servers compact at another interval, or not at all
+		return "etcd usually forgets these after 5 to 10 minutes"
+	case left < 2*time.Minute:
+		return "etcd forgets the oldest of these in less than 2 minutes"
+	default:
+		return fmt.Sprintf("etcd forgets the oldest of these in about %d minutes", int(left.Minutes()))
+	}
+}

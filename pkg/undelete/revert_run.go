@@ -1,0 +1,92 @@
+package undelete
+
+import (
+	"context"
+	"fmt"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+)
+
+// RevertResult is what [Revert] has done. The plan's comparison says whether the object was changed.
+type RevertResult struct {
+	Comparison
+	// Remaining is set if the object still differed when it was read again.
+	Remaining *Comparison
+}
+
+// Revert changes an object back through the API server, unless someone else has changed it since the plan. Then it reads
+// it again. There is an error unless it is as it was. A plan that has nothing to write changes nothing.
+func Revert(ctx context.Context, plan *RevertPlan) (RevertResult, error) {
+	r, result := plan.reversion, RevertResult{Comparison: plan.Comparison}
+	if !plan.Writes {
+		return result, plan.Refusal
+	}
+	if plan.OnlyManagers {
+		if err := r.giveBack(ctx, r.now); err != nil {
+			return result, err
+		}
+		result.Changed = true
+		r.notice("done: the fields of %s have their earlier managers", r.name())
+		return result, nil
+	}
+	written, err := r.client.Update(ctx, r.reverted(r.now), metav1.UpdateOptions{FieldManager: fieldManager})
+	if err != nil {
+		return result, r.notChanged(err)
+	}
+	result.Changed = true
+	if err := r.giveBack(ctx, written); err != nil {
+		return result, err
+	}
+	result.Remaining, err = r.readBack(ctx)
+	return result, err
+}
+
+// giveBack gives the fields that we have written their earlier managers. Nothing is owed to an object that is gone.
+func (r *reversion) giveBack(ctx context.Context, now *unstructured.Unstructured) error {
+	err := giveBackFields(ctx, r.client, fieldManager, now, r.then)
+	if err == nil || apierrors.IsNotFound(err) {
+		return nil
+	}
+	err = fmt.Errorf("%s was changed back, but %s still manages its fields, so a server-side apply may fail with a conflict: %w",
+		r.name(), fieldManager, r.concealed(now, err))
+	return command.WithHint(err, "give them back: %s", r.atRevision("revert"))
+}
+
+// readBack gives controllers a moment. It returns an error unless the object is as it was then, and what differs if that is known.
+func (r *reversion) readBack(ctx context.Context) (*Comparison, error) {
+	if err := deadline.Sleep(ctx, limitsOf(ctx).Reacted); err != nil {
+		r.User.Say("note: " + r.name() + " was changed back, but not read again")
+		return nil, err
+	}
+	now, err := r.client.Get(ctx, r.Target.Name, metav1.GetOptions{})
+	switch {
+	case apierrors.IsNotFound(err):
+		return nil, command.WithHint(fmt.Errorf("%s was changed back, and has been deleted since", r.name()),
+			"bring it back: %s", r.withSource("undelete", objectArgs(r.Target.Object)...))
+	case err != nil:
+		return nil, command.WithHint(fmt.Errorf("%s was changed back, but can't be read again: %w", r.name(), err),
+			"see whether it is as it was: %s", r.atRevision("diff"))
+	case now.GetDeletionTimestamp() != nil:
+		return nil, r.beingDeleted(now, "only its content was changed back")
+	}
+	remaining, err := r.compare(now, r.reverted(now))
+	if err != nil {
+		return nil, err
+	}
+	if remaining.Diff != "" {
+		return remaining, command.WithHints(
+			fmt.Errorf("%s is not as it was at revision %d: a controller or a webhook has changed it again", r.name(), r.revision),
+			command.Textf("see which client writes it, and pause that first: %s", r.history()),
+			command.Textf("if no other client has written it, look for the webhook: kubectl get mutatingwebhookconfigurations"))
+	}
+	r.notice("done: %s is again as it was at revision %d%s", r.name(), r.revision, r.except(now))
+	if len(r.leftOut) > 0 {
+		r.notice("hint: %s", r.forTheRest(now))
+	}
+	return nil, nil
+}
