@@ -61,7 +61,7 @@ func (n *Node) Meet(ctx context.Context, members []restore.Target, port int) []n
 	testing.Wait()
 	_ = deadline.Sleep(ctx, 3*meetEvery) // for the last answer to arrive
 	if len(others) > 0 {
-		found = append(found, n.Own(nodecheck.PeerCertificates(n.Runner())...))
+		found = append(found, n.PeerCertificates())
 	}
 	return slices.Concat(found...)
 }

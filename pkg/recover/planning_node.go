@@ -17,7 +17,7 @@ func ExamineNode(ctx context.Context, n *Node, r Request) error {
 	found := n.Obstacles()
 	hasBackup := r.Snapshot != "" || r.sendsBackup()
 	if !hasBackup && !r.Survivor && !r.Back { // it takes part in another node's recovery
-		found = slices.Concat(found, n.Own(nodecheck.PeerCertificates(n.Runner())...), n.Own(nodecheck.Servers(ctx, n.Runner())...))
+		found = slices.Concat(found, n.PeerCertificates(), n.Own(nodecheck.Servers(ctx, n.Runner())...))
 	}
 	if r.DryRun { // a real run begins with both
 		found = append(found, n.Meet(ctx, nil, r.Port)...)
@@ -84,7 +84,7 @@ func chooseMembersHere(ctx context.Context, left Look, backup *Review, lost []st
 		}
 	}
 	if len(p.Members) > 1 {
-		found = append(found, left.Own(nodecheck.PeerCertificates(host)...)...)
+		found = append(found, left.PeerCertificates()...)
 	}
 	found = slices.Concat(found, left.Own(nodecheck.Servers(ctx, host)...), left.Own(nodecheck.Peers(ctx, host, MemberTargets(p.Members))...))
 	return p, RefuseObstacles(found, overruled)

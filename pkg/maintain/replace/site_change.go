@@ -39,14 +39,15 @@ func (s *site) stop(ctx context.Context, want roster) error {
 		return err
 	}
 	for began := time.Now(); ; {
-		stopped, err := s.host.Hold(node.Etcd)
+		stopped, err := s.Runner().Hold(node.Etcd)
 		late := time.Since(began) > kubeletTime*s.second
 		// A crashing pod may have no process just now. Until the kubelet has noticed, it could start with its old flags.
-		if err != nil || stopped && (late || !s.host.Pod(node.Etcd)) {
+		staysStopped := stopped && (late || !s.Runner().Pod(node.Etcd))
+		if err != nil || staysStopped {
 			return err
 		}
 		if late {
-			if err := s.host.Kill(node.Etcd); err != nil {
+			if err := s.Runner().Kill(node.Etcd); err != nil {
 				return err
 			}
 		}
@@ -66,14 +67,14 @@ func (s *site) start(ctx context.Context, want roster, id etcd.ID) error {
 		return fmt.Errorf("%s is no learner at this machine's address", id)
 	}
 	if suffix := before + id.String(); !exists(s.member() + suffix) {
-		for _, change := range s.preparations(maintain.InitialCluster(list, id, s.setting("name")), suffix) {
+		for _, change := range s.preparations(maintain.InitialCluster(list, id, s.Member), suffix) {
 			if err := change(); err != nil {
 				return err
 			}
 		}
 	}
-	last, began := s.host.Latest(node.Etcd), time.Now()
-	if err := s.host.Release(node.Etcd); err != nil {
+	last, began := s.Runner().Latest(node.Etcd), time.Now()
+	if err := s.Runner().Release(node.Etcd); err != nil {
 		return err
 	}
 	return s.awaitStart(ctx, last, began)
@@ -84,16 +85,16 @@ func (s *site) preparations(initialCluster, suffix string) []func() error {
 	return []func() error{
 		s.checkStopped,
 		func() error { return s.configure(initialCluster, suffix) },
-		func() error { return os.MkdirAll(s.dataDir, 0o700) },
-		func() error { return s.host.Claim(s.dataDir) },
-		func() error { return setAside(s.logDir, suffix) }, // not into it: etcd deletes that folder when it begins a log
+		func() error { return os.MkdirAll(s.DataDir, 0o700) },
+		func() error { return s.Runner().Claim(s.DataDir) },
+		func() error { return setAside(s.LogDir, suffix) }, // not into it: etcd deletes that folder when it begins a log
 		func() error { return setAside(s.member(), suffix) },
 		func() error { return ensure(s.member() + suffix) },
 	}
 }
 
 func (s *site) checkStopped() error {
-	if stopped, err := s.host.Hold(node.Etcd); stopped || err != nil {
+	if stopped, err := s.Runner().Hold(node.Etcd); stopped || err != nil {
 		return err
 	}
 	return errors.New("something has started etcd again")
@@ -130,11 +131,11 @@ func ensure(path string) error {
 // A kubelet that has not reached an API server since it started deletes no pod (pkg/kubelet, deletePod), and a static pod
 // waits for the earlier one with its name. That is so after a reboot, if the node's API server uses only this member.
 func (s *site) awaitStart(ctx context.Context, last node.Run, began time.Time) error {
-	pods, mayRestart := s.host.(node.StaticPods)
+	pods, mayRestart := s.Runner().(node.StaticPods)
 	var exits node.Exits
 	watching, stop := context.WithCancel(ctx)
 	watched := make(chan struct{})
-	go func() { exits.Watch(watching, s.host, node.Etcd); close(watched) }()
+	go func() { exits.Watch(watching, s.Runner(), node.Etcd); close(watched) }()
 	defer func() { stop(); <-watched }()
 	var restart error
 	for steady := 0; !exits.Repeated(time.Now()) && deadline.Sleep(ctx, s.second) == nil; {
@@ -146,9 +147,9 @@ func (s *site) awaitStart(ctx context.Context, last node.Run, began time.Time) e
 			continue
 		}
 		steady = 0
-		if mayRestart && time.Since(began) > kubeletTime*s.second && s.host.Latest(node.Etcd) == last {
+		if mayRestart && time.Since(began) > kubeletTime*s.second && s.Runner().Latest(node.Etcd) == last {
 			mayRestart, restart = false, pods.RestartKubelet()
 		}
 	}
-	return errors.Join(errors.New("etcd doesn't start: "+cmp.Or(s.host.LastWords(began), "it has logged no error")), restart)
+	return errors.Join(errors.New("etcd doesn't start: "+cmp.Or(s.Runner().LastWords(began), "it has logged no error")), restart)
 }

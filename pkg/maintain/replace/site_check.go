@@ -2,7 +2,6 @@ package replace
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"os"
 	"path/filepath"
@@ -20,27 +19,26 @@ import (
 // logRoom is for the two files of its log that etcd allocates at once (server/v3 storage/wal, SegmentSizeBytes).
 const logRoom = 2 * 64e6
 
-// check returns what would keep the machine from joining. A finding without a fix is one that only the printed steps get
+// check returns what would keep the machine from joining. An obstacle without a fix is one that only the printed steps get
 // past. size is that of the database.
 func (s *site) check(ctx context.Context, want roster, size int64) []nodecheck.Obstacle {
-	found := slices.Concat(nodecheck.Addresses(s.host), nodecheck.Volume(s.host), nodecheck.PeerCertificates(s.host), s.checkKubelet())
+	found := slices.Concat(nodecheck.Addresses(s.Runner()), nodecheck.Volume(s.Runner()), s.MemberCertificates(time.Now()), s.checkKubelet())
 	add := func(err error, fix string) {
 		if err != nil {
 			found = append(found, nodecheck.Obstacle{Problem: err.Error(), Fix: fix})
 		}
 	}
 	add(s.checkIdle(), "let that end first")
-	add(s.checkCertificates(), "renew etcd's certificates, or put them back")
 	if forced, _ := strconv.ParseBool(s.setting("force-new-cluster")); forced {
-		add(errors.New("etcd has --force-new-cluster, so it would leave the cluster at its next start"), "delete that setting from "+s.host.Config(node.Etcd))
+		add(errors.New("etcd has --force-new-cluster, so it would leave the cluster at its next start"), "delete that setting from "+s.Runner().Config(node.Etcd))
 	}
-	if s.setting("name") == "" || s.clientURL().Host == "" || !filepath.IsAbs(s.dataDir) {
+	if s.Member == "" || s.ClientURL().Host == "" || !filepath.IsAbs(s.DataDir) {
 		add(errors.New("etcd's settings lack a name, an advertised client URL or an absolute data directory"), "")
 		return found
 	}
-	_, _, err := s.joiningSettings(s.setting("name") + "=" + s.peerURLs()[0])
+	_, _, err := s.joiningSettings(s.Member + "=" + s.peerURLs()[0])
 	add(err, "")
-	dir := restore.WorkDir(s.dataDir)
+	dir := restore.WorkDir(s.DataDir)
 	add(restore.CheckFree("the new data", size+logRoom, dir), "free space on that disk; the old data stays there, unless you move it")
 	add(checkWritable(dir), "repair or replace that disk")
 	if len(found) == 0 { // the others name the cause better
@@ -52,7 +50,7 @@ func (s *site) check(ctx context.Context, want roster, size int64) []nodecheck.O
 
 // checkIdle returns an error if another command works on this machine's etcd.
 func (s *site) checkIdle() error {
-	underWay, err := s.recovers(s.kubernetes)
+	underWay, err := s.recovers(s.Kubernetes)
 	switch {
 	case underWay:
 		return errors.New("a recovery is under way")
@@ -62,32 +60,15 @@ func (s *site) checkIdle() error {
 	return err
 }
 
-func (s *site) checkCertificates() error {
-	for _, prefix := range []string{"", "peer-"} {
-		file := s.file(node.Etcd, prefix+"cert-file")
-		if file == "" {
-			continue
-		}
-		switch pair, err := tls.LoadX509KeyPair(file, s.file(node.Etcd, prefix+"key-file")); {
-		case err != nil:
-			return errors.New("can't use the certificate " + file + ": " + err.Error())
-		case time.Now().After(pair.Leaf.NotAfter):
-			return errors.New("the certificate " + file + " has expired")
-		}
-	}
-	_, err := s.clientTLS()
-	return err
-}
-
 // checkKubelet finds what would keep the kubelet from stopping and starting etcd.
 func (s *site) checkKubelet() (found []nodecheck.Obstacle) {
-	if !s.host.Pod(node.Etcd) {
+	if !s.Runner().Pod(node.Etcd) {
 		return nil
 	}
-	if exists(filepath.Join(s.kubernetes, "../../var/lib/kubelet/config.yaml")) && len(discover.ListProcesses("/proc", "kubelet")) == 0 {
+	if nodecheck.KubeletIsDown(filepath.Join(s.Kubernetes, "../..")) {
 		found = append(found, nodecheck.Obstacle{Problem: "the kubelet doesn't run", Fix: "start it: systemctl start kubelet"})
 	}
-	files, _ := filepath.Glob(filepath.Join(s.kubernetes, "manifests", "[^.]*")) // the pattern is valid
+	files, _ := filepath.Glob(filepath.Join(s.Kubernetes, "manifests", "[^.]*")) // the pattern is valid
 	files = slices.DeleteFunc(append(files, s.heldConfig()), func(file string) bool {
 		pod, err := discover.ReadStaticPod(file)
 		return err != nil || pod.Name != string(node.Etcd)

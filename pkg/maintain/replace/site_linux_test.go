@@ -62,8 +62,8 @@ func TestPreparationIsCutShort(t *testing.T) {
 			if kept, _ := filepath.Glob(root + "/data/*.before-*/old"); len(kept) != len(old) || !exists(s.member()+before+"2") {
 				t.Errorf("%s, after %d changes: %q is kept as %q", name, cut, old, kept)
 			}
-			must(t, s.host.Release(node.Etcd))
-			is, err := os.Stat(s.host.Config(node.Etcd))
+			must(t, s.Runner().Release(node.Etcd))
+			is, err := os.Stat(s.Runner().Config(node.Etcd))
 			must(t, err)
 			if got := s.setting("name") + " " + s.setting("initial-cluster"); got != "a "+joined || is.Mode() != was.Mode() {
 				t.Errorf("%s, after %d changes: the settings are %q, with the mode %s", name, cut, got, is.Mode())

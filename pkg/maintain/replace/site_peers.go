@@ -78,14 +78,14 @@ func (s *site) askPeer(ctx context.Context, peer string, want roster) (list []et
 }
 
 func (s *site) peerTLS() (*tls.Config, error) {
-	certificate, key := s.file(node.Etcd, "peer-client-cert-file"), s.file(node.Etcd, "peer-client-key-file")
+	certificate, key := s.File(node.Etcd, "peer-client-cert-file"), s.File(node.Etcd, "peer-client-key-file")
 	if certificate == "" {
-		certificate, key = s.file(node.Etcd, "peer-cert-file"), s.file(node.Etcd, "peer-key-file")
+		certificate, key = s.File(node.Etcd, "peer-cert-file"), s.File(node.Etcd, "peer-key-file")
 	}
 	if certificate == "" {
 		return nil, errors.New("etcd has no --peer-cert-file")
 	}
-	return node.LoadTLS(s.file(node.Etcd, "peer-trusted-ca-file"), certificate, key)
+	return node.LoadTLS(s.File(node.Etcd, "peer-trusted-ca-file"), certificate, key)
 }
 
 func idsOf(list []etcd.Member) (ids []etcd.ID) {

@@ -25,7 +25,7 @@ var plainText = regexp.MustCompile(`^[\w.:/=,%\[\]-]+$`)
 func (s *site) joiningSettings(initialCluster string) (old, joining string, err error) {
 	file := s.heldConfig()
 	if !exists(file) {
-		file = s.host.Config(node.Etcd)
+		file = s.Runner().Config(node.Etcd)
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -37,14 +37,14 @@ func (s *site) joiningSettings(initialCluster string) (old, joining string, err 
 		err = fmt.Errorf("%q has unusual characters", initialCluster)
 	case s.setting("discovery")+s.setting("discovery-srv")+s.setting("discovery-token") != "": // etcd doesn't start with both
 		err = errors.New("etcd finds its members by discovery")
-	case s.host.Pod(node.Etcd):
+	case s.Runner().Pod(node.Etcd):
 		joining, err = rollout.WithFlags(old, flags)
 	case s.setting("config-file") != "":
 		joining, err = withKeys(old, flags)
 	case strings.Contains(old, "[Service]"):
 		err = errors.New("the unit has no EnvironmentFile")
 	default:
-		joining, err = withVariables(old, flags, s.settings)
+		joining, err = withVariables(old, flags, s.Settings)
 	}
 	if err != nil {
 		return "", "", fmt.Errorf("can't set initial-cluster in %s: %w", file, err)

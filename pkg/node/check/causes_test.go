@@ -95,7 +95,7 @@ func TestEachCauseIsNamed(t *testing.T) {
 		"not for clients":                   usage(x509.ExtKeyUsageServerAuth),
 		"the CA ca.crt can't be loaded":     func(s *State) { s.Trusts[0].Err = fs.ErrNotExist },
 		"the CA ca.crt is not the one":      func(s *State) { s.Trusts[0].CAs, s.Trusts[0].OtherKey = other, true },
-		"the CA ca.crt expired":             func(s *State) { s.Trusts[0].CAs = parsed(t, ca.CertPEM); s.Trusts[0].CAs[0].NotAfter = now },
+		"the CA ca.crt expired":             func(s *State) { s.Trusts[0].CAs = parsed(t, ca.CertPEM); s.Trusts[0].CAs[0].NotAfter = now.Add(-1) },
 		"but etcd's CA is ca.crt":           func(s *State) { s.Trusts = append(s.Trusts, Trust{Checks: Peer, CAs: other}) },
 		"a copy of that on 10.0.0.2":        func(s *State) { s.Run.Member = 2 },
 		"write-ahead log is gone":           func(s *State) { s.Data.Written = time.Time{} },

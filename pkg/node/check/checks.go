@@ -88,3 +88,14 @@ func Volume(host node.Host) []Obstacle {
 	}
 	return nil
 }
+
+// checksFile is a flag that names a file.
+type checksFile struct {
+	part node.Part
+	flag string
+}
+
+func (f checksFile) on(host node.Host) string {
+	path, _ := host.File(f.part, f.flag) // the node was refused if its manifests can't be read
+	return path
+}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
@@ -26,6 +27,12 @@ func pairNamed(t *testing.T, name string, usages ...x509.ExtKeyUsage) string {
 	template.Subject.CommonName = name
 	pair := certs.SelfSign(template, ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
 	return string(pair.CertPEM) + string(pair.KeyPEM)
+}
+
+// misfitsOn returns the certificates that a recovery of several nodes refuses, although they can be loaded.
+func misfitsOn(host node.StaticPods) []Obstacle {
+	n := &Node{Kubernetes: host.Kubernetes}
+	return append(n.localMisfits(n.keyring(nil), time.Now()), n.PeerCertificates()...)
 }
 
 // With a certificate for the wrong side, a recovery would wait until it gives up.
@@ -50,7 +57,7 @@ func TestEachCertificateIsForItsSide(t *testing.T) {
 			writeFile(t, file, pairFor(t, has...))
 			writeFile(t, host.Config(c.part), "kind: Pod\nspec:\n  containers:\n  - command: ["+string(c.part)+", "+strings.ReplaceAll(c.flags, "PEM", file)+"]")
 			refused := has != nil && slices.ContainsFunc(c.needs, func(usage x509.ExtKeyUsage) bool { return !slices.Contains(has, usage) })
-			if found := slices.Concat(CertificatesForRecovery(host), PeerCertificates(host)); len(found) > 0 != refused || len(found) > 1 {
+			if found := misfitsOn(host); len(found) > 0 != refused || len(found) > 1 {
 				t.Errorf("%s with %v: %v", c.flags, has, found)
 			}
 		}
@@ -81,7 +88,7 @@ func TestTheOneFlagWithAnotherCAIsBlamed(t *testing.T) {
 		if strings.Contains(wrong, "cert") {
 			want = "make a new certificate"
 		}
-		if found := slices.Concat(CertificatesForRecovery(host), PeerCertificates(host)); len(found) != 1 || !strings.HasPrefix(found[0].Fix, want) {
+		if found := misfitsOn(host); len(found) != 1 || !strings.HasPrefix(found[0].Fix, want) {
 			t.Errorf("%s: got %q", wrong, found)
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"go.etcd.io/etcd/client/pkg/v3/tlsutil"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/util/cert"
@@ -136,16 +135,6 @@ func unverifiedSigner(host node.Host) []Obstacle {
 	return []Obstacle{NewObstacle(CertificateKind,
 		fmt.Sprintf("%s lacks the public key of %s, so %s would reject the tokens that it signs", strings.Join(files, " and "), path, node.APIServer),
 		"put back both files as the cluster had them")}
-}
-
-// ParseCAs returns why a part would not start with the CAs in the file of a flag. etcd and its client refuse a file with anything
-// else than certificates, and Kubernetes skips that.
-func ParseCAs(part node.Part, flag, path string) error {
-	if part != node.Etcd && flag != "etcd-cafile" {
-		return parseBundle(path, "")
-	}
-	_, err := tlsutil.NewCertPool([]string{path})
-	return err
 }
 
 // parseWith reads a file, and returns the error of a parser for its content.

@@ -139,7 +139,7 @@ func TestParseCAs(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, flag := range []string{"etcd-cafile", "client-ca-file"} {
-			if err := ParseCAs(node.APIServer, flag, path); (err == nil) != slices.Contains(accepted, flag) {
+			if err := parseCAs(FileFlag{Name: flag, File: path}); (err == nil) != slices.Contains(accepted, flag) {
 				t.Errorf("--%s, want only %q: %v", flag, accepted, err)
 			}
 		}

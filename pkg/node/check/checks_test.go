@@ -52,7 +52,7 @@ func TestOneAddressIsEnough(t *testing.T) {
 		manifest := fmt.Sprintf("kind: Pod\nspec:\n  containers:\n  - command: [etcd, --cert-file=%s, --key-file=%[1]s, '--advertise-client-urls=%s']", both, urls)
 		err := errors.Join(os.Mkdir(filepath.Dir(host.Config(node.Etcd)), 0o700), os.WriteFile(host.Config(node.Etcd), []byte(manifest), 0o600),
 			os.WriteFile(both, slices.Concat(pair.CertPEM, pair.KeyPEM), 0o600))
-		if found := PeerCertificates(host); err != nil || len(found) != want {
+		if found := (&Node{Kubernetes: host.Kubernetes}).PeerCertificates(); err != nil || len(found) != want {
 			t.Errorf("%s: %v, %v", urls, found, err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -33,7 +34,11 @@ type Node struct {
 	Kind    node.Kind    `json:"-"`
 	Service node.Service `json:"-"`
 
-	heldIn string // as in [node.StaticPods]
+	// Settings are those of a service, with the place of each. Journals lack them.
+	Settings discover.Settings `json:"-"`
+
+	heldIn  string                      // as in [node.StaticPods]
+	clients []discover.CertificateFiles // for etcd, the best first
 }
 
 // RecoveryTest reports whether a recovery is under way on the node with this folder /etc/kubernetes. Only the journal of

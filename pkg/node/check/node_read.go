@@ -98,6 +98,10 @@ func ReadPods(pods node.StaticPods) (*Node, error) {
 	if dir := n.File(node.Etcd, "wal-dir"); dir != "" && filepath.Clean(dir) != filepath.Join(n.DataDir, "member", "wal") {
 		n.LogDir = filepath.Clean(dir)
 	}
+	n.clients = []discover.CertificateFiles{
+		{CA: n.File(node.APIServer, "etcd-cafile"), Cert: n.File(node.APIServer, "etcd-certfile"), Key: n.File(node.APIServer, "etcd-keyfile")},
+		{CA: n.File(node.Etcd, "trusted-ca-file"), Cert: n.File(node.Etcd, "peer-cert-file"), Key: n.File(node.Etcd, "peer-key-file")},
+	}
 	return n, nil
 }
 

@@ -17,6 +17,23 @@ import (
 
 var errNoControlPlane = errors.New("this host runs etcd, but is no control plane node")
 
+// describeService returns a node whose member a systemd unit runs.
+func describeService(c discover.LocalCluster, kubernetes string) *Node {
+	system, pod, flags := distro.Of(c.Distro), c.Pods[0], map[string]string{}
+	system.Unit = c.Unit
+	for flag, setting := range pod.Settings {
+		flags[flag] = setting.Value
+	}
+	return &Node{
+		Member: c.MemberName, PeerURLs: pod.PeerURLs, DataDir: c.DataDir, LogDir: pod.LogDir, Kubernetes: kubernetes, Kubelet: KubeletHealth,
+		Kind: node.EtcdService, Settings: pod.Settings, clients: c.Certificates,
+		Service: node.Service{
+			Distro: system.ID, Unit: system.Service() + ".service", File: c.SettingsFile, DataDir: c.DataDir, Node: pod.Node,
+			Flags: map[node.Part]map[string]string{node.Etcd: flags},
+		},
+	}
+}
+
 // serviceNode is nodeOf for a distribution that has a row.
 func serviceNode(c discover.LocalCluster, kubernetes string) (*Node, error) {
 	system := distro.Of(c.Distro)
@@ -35,18 +52,8 @@ func serviceNode(c discover.LocalCluster, kubernetes string) (*Node, error) {
 	case system.Plain() && c.APIServerManifest == "" && c.Kubeconfig == "":
 		return nil, byHand(errNoControlPlane)
 	}
-	pod := c.Pods[0]
-	n := &Node{
-		Member: c.MemberName, PeerURLs: pod.PeerURLs, DataDir: c.DataDir,
-		LogDir: pod.LogDir, Kubernetes: kubernetes, Kubelet: KubeletHealth, Kind: node.EtcdService,
-		Service: node.Service{
-			Distro: system.ID, Unit: system.Service() + ".service", File: cmp.Or(c.SettingsFile, system.Place()), DataDir: c.DataDir, Node: pod.Node,
-			Flags: map[node.Part]map[string]string{node.Etcd: {}},
-		},
-	}
-	for flag, setting := range pod.Settings {
-		n.Service.Flags[node.Etcd][flag] = setting.Value
-	}
+	n := describeService(c, kubernetes)
+	n.Service.File = cmp.Or(c.SettingsFile, system.Place())
 	if system.ID == distro.K3s {
 		if err := n.readK3s(c); err != nil {
 			return nil, byHand(err)

@@ -17,7 +17,7 @@ func TestKubeletIsDown(t *testing.T) {
 		want       bool
 	}{{"proc/1/comm", "systemd\n", false}, {"var/lib/kubelet/config.yaml", "", true}, {"proc/7/comm", "kubelet\n", false}} {
 		writeFile(t, filepath.Join(root, step.file), step.text)
-		if kubeletIsDown(root) != step.want {
+		if KubeletIsDown(root) != step.want {
 			t.Errorf("with %s: want %t", step.file, step.want)
 		}
 	}

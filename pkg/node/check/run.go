@@ -91,8 +91,8 @@ func (r Run) MisnamedCaller(now time.Time) string {
 	return r.Misnamed.Text
 }
 
-// misnamed matches the errors of a listener that compares a peer's address with its certificate (client/pkg transport, checkCertSAN).
-var misnamed = regexp.MustCompile(`does not match any of DNSNames|certificate is valid for .*, not `)
+// callerMisnamed matches the errors of a listener that compares a peer's address with its certificate (client/pkg transport, checkCertSAN).
+var callerMisnamed = regexp.MustCompile(`does not match any of DNSNames|certificate is valid for .*, not `)
 
 // nameRefused is the error for a certificate without one of the allowed names.
 const nameRefused = "client certificate authentication failed"
@@ -150,7 +150,7 @@ func (r *Run) add(line []byte) {
 		r.Signalled = true
 	case entry.Msg == "established TCP streaming connection with remote peer": // one that is still refused calls again at once
 		r.Misnamed = Complaint{}
-	case misnamed.MatchString(entry.Error) && ofPeer:
+	case callerMisnamed.MatchString(entry.Error) && ofPeer:
 		host, _, _ := net.SplitHostPort(entry.Caller) // an empty host causes no finding
 		r.Misnamed = Complaint{At: at, Text: host}
 	case strings.HasSuffix(entry.Error, "i/o timeout") && ofPeer:

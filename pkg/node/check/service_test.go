@@ -65,7 +65,7 @@ func TestTheCertificateOfK3ssAPIServerIsChecked(t *testing.T) {
 	}
 	s := &State{}
 	s.Distro, s.Pods = "k3s", []discover.Pod{{Settings: discover.Settings{"cert-file": {Value: "/server-client.crt"}}}}
-	s.Certificates = readCertificates(dir, s)
+	s.readCertificates(dir)
 	before, after := s.certificateFault(s.Certificates, end.Add(-time.Minute)), s.certificateFault(s.Certificates, end.Add(time.Minute))
 	if len(before) > 0 || len(after) != 1 {
 		t.Errorf("before its end: %q; after it: %q", causesOf(before), causesOf(after))

@@ -1,7 +1,3 @@
-// Package check finds out, on a control plane node, why its etcd doesn't work.
-//
-// [Read] collects what the node shows: the manifest or the service, etcd's log, process and data, the disk, the addresses and the
-// certificates. It changes nothing. [State.Faults] then names the causes, without I/O.
 package check
 
 import (
@@ -68,7 +64,7 @@ func Read(ctx context.Context, root string, c discover.LocalCluster, timeout tim
 	s.Log, s.Run = readLogs(root, pod)
 	s.APIServer = s.readAPIServer(root)
 	s.Founded = readFounded(root, s)
-	s.Certificates = readCertificates(root, s)
+	s.readCertificates(root)
 	if !s.Live {
 		return s
 	}
