@@ -26,7 +26,7 @@ import (
 func daysOld(ts *testscript.TestScript, _ bool, args []string) {
 	var keys store.Keys
 	if len(args) > 1 {
-		key, err := store.ReadSigner(ts.MkAbs(args[1]))
+		key, err := store.ReadSigner(ts.MkAbs(args[1]), nil)
 		ts.Check(err)
 		keys.Signer = key
 	}

@@ -373,14 +373,15 @@ func TestKeysThatExpire(t *testing.T) {
 	}
 }
 
-func TestInCluster(t *testing.T) {
+func TestIsService(t *testing.T) {
 	client := fake.NewClientset(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "storage", Name: "minio"}}).CoreV1()
 	for endpoint, want := range map[string]bool{
 		"http://minio.storage:9000": true, "any.where.svc": true, "https://s3.rook.svc.cluster.local": true,
 		"http://minio:9000": false, "nas.lan": false, "https://s3.example.com": false, "http://10.0.0.5": false, "": false,
 	} {
-		if got := agent.InCluster(t.Context(), client, store.Location{}, space, map[string]string{"AWS_ENDPOINT_URL": endpoint}); got != want {
-			t.Errorf("%s: %t", endpoint, got)
+		host := agent.StoreHost(store.Location{}, map[string]string{"AWS_ENDPOINT_URL": endpoint})
+		if got, err := agent.IsService(t.Context(), client, host, space); got != want || err != nil {
+			t.Errorf("%s: %t, %v", endpoint, got, err)
 		}
 	}
 }

@@ -184,12 +184,6 @@ func newSecret(o Options, env map[string]string) *corev1.Secret {
 	return secret
 }
 
-// InCluster reports whether a store's host is known to be a Service, for a pod in a namespace that has these variables.
-func InCluster(ctx context.Context, client coreclient.ServicesGetter, location store.Location, namespace string, env map[string]string) bool {
-	found, _ := IsService(ctx, client, StoreHost(location, env), namespace)
-	return found
-}
-
 // InClusterWarning is for a store that is a Service.
 const InClusterWarning = "the store runs in this cluster, so it may be down or lost just when you need the backup"
 

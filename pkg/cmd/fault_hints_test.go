@@ -59,7 +59,7 @@ func TestHintsOfCauses(t *testing.T) {
 	_, gzip := snapshot.Open(t.Context(), gzipped)
 	_, identity := store.ReadIdentities([]string{gzipped}, nil)
 	_, writer := store.ParseWriters([]string{gzipped})
-	_, signer := store.ReadSigner(gzipped)
+	_, signer := store.ReadSigner(gzipped, nil)
 	_, noList := maintain.FindMember(etcd.Overview{}, "a")
 	_, sameName := maintain.FindMember(overviewOf(etcd.Member{ID: 1, Name: "a"}, etcd.Member{ID: 2, Name: "a"}), "a")
 	node := &recover.Remote{}

@@ -72,9 +72,6 @@ func EncryptionConfig(pod *corev1.Pod) (file string) {
 	return StaticFile(pod, "encryption-provider-config")
 }
 
-// EtcdPrefix returns the --etcd-prefix of the API server in a static pod; empty: it has the default.
-func EtcdPrefix(pod *corev1.Pod) (prefix string) { return StaticSetting(pod, "etcd-prefix").Value }
-
 // parseOverrides parses --etcd-servers-overrides: "group/resource#URL;URL,…".
 func parseOverrides(value string) map[string][]string {
 	overrides := map[string][]string{}

@@ -33,15 +33,12 @@ func (s Secret) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, s.String(
 // MarshalText returns String, for JSON, YAML and slog.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// CredentialOptions say where the certificate is. Both are optional.
+// CredentialOptions say where the certificate is.
 type CredentialOptions struct {
 	// Secret is "namespace/name" of a Secret with a client certificate and its key. By
 	// default, Credentials tries the distribution's known Secrets, then those that the
 	// etcd pod mounts.
 	Secret string
-	// CA is "namespace/name" of a ConfigMap or Secret with the servers' CA. By default the
-	// CA is read from the same Secret.
-	CA string
 }
 
 // The usual names of keys in Secrets. The most specific names come first. Names of server certificates
@@ -63,17 +60,7 @@ var (
 func Credentials(ctx context.Context, client Client, cluster Cluster, options CredentialOptions) (*Secret, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	r := secretReader{client}
-	found, err := r.find(ctx, cluster, options)
-	if err != nil {
-		return nil, err
-	}
-	if options.CA != "" {
-		if err := r.addCA(ctx, found, options.CA); err != nil {
-			return nil, err
-		}
-	}
-	return found, nil
+	return secretReader{client}.find(ctx, cluster, options)
 }
 
 // secretReader reads Secrets and ConfigMaps.
@@ -163,20 +150,6 @@ func (r secretReader) addKnownCA(ctx context.Context, to *Secret, at secretPlace
 		return to.takeCA(data, "secret "+at.namespace+"/"+at.caSecret, err)
 	}
 	return nil
-}
-
-// addCA reads the CA from a ConfigMap or, if that does not exist, from a Secret with the same name.
-func (r secretReader) addCA(ctx context.Context, to *Secret, reference string) error {
-	namespace, name, err := splitReference(reference)
-	if err != nil {
-		return err
-	}
-	data, err := r.configMap(ctx, namespace, name)
-	if apierrors.IsNotFound(err) {
-		data, err = r.data(ctx, namespace, file{secret: name})
-		return to.takeCA(data, "secret "+reference, err)
-	}
-	return to.takeCA(data, "configmap "+reference, err)
 }
 
 // takeCA sets the CA from data, which was read from source. err is the error from reading

@@ -47,16 +47,3 @@ func (c *Client) RevokeLease(ctx context.Context, id int64) error {
 	}
 	return nil
 }
-
-// LeaseLeft returns the time until a lease expires, in whole seconds. If there is no such lease, the error is
-// rpctypes.ErrLeaseNotFound.
-func (c *Client) LeaseLeft(ctx context.Context, id int64) (time.Duration, error) {
-	r, err := c.raw.TimeToLive(ctx, clientv3.LeaseID(id))
-	if err != nil {
-		return 0, fmt.Errorf("look at lease: %w", err)
-	}
-	if r.TTL < 0 {
-		return 0, rpctypes.ErrLeaseNotFound
-	}
-	return time.Duration(r.TTL) * time.Second, nil
-}

@@ -27,13 +27,13 @@ func TestLease(t *testing.T) {
 	if err := client.RenewLease(t.Context(), id); err != nil {
 		t.Error(err)
 	}
-	if left, err := client.LeaseLeft(t.Context(), id); err != nil || left < 50*time.Second || left > time.Minute {
-		t.Errorf("%s are left: %v", left, err)
+	if lease, err := client.Raw().TimeToLive(t.Context(), id); err != nil || lease.GrantedTTL != 60 {
+		t.Errorf("the lease is %v: %v", lease, err)
 	}
 	if err := client.RevokeLease(t.Context(), id); err != nil {
 		t.Error(err)
 	}
-	if _, err := client.LeaseLeft(t.Context(), id); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+	if err := client.RenewLease(t.Context(), id); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 		t.Errorf("after its end: %v", err)
 	}
 	// If the member is down, RenewLease doesn't retry until the timeout.

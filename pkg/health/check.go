@@ -41,7 +41,7 @@ func (c Check) remedyAt(site advice.Site) command.Text {
 	return c.action.Text(site)
 }
 
-// observed returns what the rules of status judge. Other programs can't fill Observation, so it is then made from the facts.
+// observed returns what the rules of status judge. Without an Observation of any member, it is made from the facts.
 func (f *Facts) observed() *Observation {
 	if f.Observation != nil && len(f.Observation.Members) > 0 {
 		return f.Observation

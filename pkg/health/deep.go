@@ -112,16 +112,3 @@ func provider(value []byte) string {
 	}
 	return cmp.Or(strings.TrimPrefix(registry.EncryptionKey(value), "k8s:enc:"), "unknown")
 }
-
-// Largest returns the largest objects below prefix, and the number of keys of each resource.
-func Largest(ctx context.Context, client *etcd.Client, prefix string) (Fact[[]Object], Fact[map[string]int64]) {
-	survey, err := etcd.ReadObjects(ctx, client, prefix)
-	if err != nil {
-		return Unknown[[]Object](shortReason(ctx, err)), Unknown[map[string]int64](shortReason(ctx, err))
-	}
-	var top []Object
-	for _, object := range survey.Largest {
-		top = append(top, Object(object))
-	}
-	return Known(top), Known(survey.Counts)
-}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
@@ -13,13 +12,6 @@ import (
 
 // ErrLocked means that another command is defragmenting, changing, restarting or recovering the members.
 var ErrLocked = lock.ErrHeld
-
-// LockedFor returns when the lock of another command expires if it is not renewed; 0 if there is no
-// lock or no voter answers.
-func LockedFor(ctx context.Context, members Members, _ etcd.Overview, timeout time.Duration) time.Duration {
-	holder, _ := lock.Look(ctx, members, timeout)
-	return holder.Left
-}
 
 // hold takes or confirms the lock, and then observes the members. If both fail, the lock's error counts only if another
 // command is the cause: otherwise check says better what is wrong with the cluster.

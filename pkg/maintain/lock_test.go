@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
@@ -15,7 +14,8 @@ import (
 
 func lockedFor(t *testing.T, m Members) time.Duration {
 	t.Helper()
-	return LockedFor(t.Context(), m, etcd.Observe(t.Context(), m, patience), patience)
+	holder, _ := lock.Look(t.Context(), m, patience)
+	return holder.Left
 }
 
 // While one run continues, no other can start, through any member; afterwards it can.

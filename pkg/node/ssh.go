@@ -14,12 +14,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
-// SSH returns a Shell that uses the system's ssh with its configuration, which also verifies the host's key. It logs in
-// for each script, and has no password for sudo. [Logins] does better, but must be closed.
-func SSH(destination string) Shell {
-	return newSudo(destination, (&connection{destination: destination}).run, &passwords{}).run
-}
-
 // Logins are the SSH connections of one command, one for each destination. A login may cost a one-time code or a touch
 // of a hardware key, and a firewall may allow only a few. It is safe for concurrent use.
 type Logins struct {
@@ -37,7 +31,8 @@ type login struct {
 	master *master
 }
 
-// Shell is like [SSH]. It logs in with the first script, and again only if the connection was lost.
+// Shell returns a Shell that uses the system's ssh with its configuration, which also verifies the host's key. It logs in
+// with the first script, and again only if the connection was lost.
 func (l *Logins) Shell(destination string) Shell {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -42,8 +41,7 @@ type Shell struct {
 	Pull   bool
 	Client Client
 	// Exec runs argv in the only container of a pod.
-	Exec   func(ctx context.Context, pod string, argv []string, stdin io.Reader, stdout io.Writer) error
-	Logger *slog.Logger // optional
+	Exec func(ctx context.Context, pod string, argv []string, stdin io.Reader, stdout io.Writer) error
 
 	mu   sync.Mutex
 	pods []*instance // the last one is in use
@@ -64,7 +62,7 @@ func (s *Shell) start(ctx context.Context) (*instance, error) {
 	defer s.mu.Unlock()
 	ctx, cancel := context.WithTimeoutCause(ctx, startLimit, fmt.Errorf("%w in %s", ErrLate, startLimit))
 	defer cancel()
-	k := newPodClient(s.Client, s.Logger)
+	k := newPodClient(s.Client, nil)
 	i, err := s.pod(ctx, k, corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(shellCPU)})
 	if _, full := errors.AsType[outOfCPUError](err); full || apierrors.IsForbidden(err) || apierrors.IsInvalid(err) {
 		k.log.Info("trying without a request of CPU", "error", err) // a quota or a LimitRange may not allow it either
@@ -111,7 +109,7 @@ func (s *Shell) Close(ctx context.Context) (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, i := range s.pods {
-		err = errors.Join(err, newPodClient(s.Client, s.Logger).remove(ctx, i))
+		err = errors.Join(err, newPodClient(s.Client, nil).remove(ctx, i))
 	}
 	s.pods = nil
 	return err

@@ -20,8 +20,12 @@ type Advanced struct {
 	Proof  *Proof
 }
 
-// Advance is [SnapshotAtInPlace], [Prove] and [snapshot.OpenFile], overlapped on all cores. It may read changes beyond
-// the revision. The caller still has to sync the file. changes is nil if there are none.
+// Advance changes the file of a base into the snapshot of a revision, and verifies it. It removes later records, or adds
+// the changes byte for byte as the source's database had them. Revision 0 means the last captured one. It may read changes
+// beyond the revision; changes is nil if there are none. The caller still has to sync the file.
+//
+// It needs a few MiB of memory, plus 60 bytes for each key with a lease and 100 for each lease. Errors are ErrGap,
+// ErrFork, ErrNotCaptured, ErrHash, and those of changes and of the file.
 func Advance(ctx context.Context, base *snapshot.File, revision int64, changes Changes, voters int) (*Advanced, error) {
 	if last := base.Contents.Revision; changes == nil && (revision == last || revision == 0) {
 		return &Advanced{base, &Moment{Revision: last, Base: last}, &Proof{Voters: voters, Reason: noHashes}}, nil
@@ -57,7 +61,7 @@ func (a *Advanced) verify(ctx context.Context, database io.ReaderAt, size int64,
 		return err
 	})
 	group.Go(func() (err error) {
-		a.Proof, err = proveIn(ctx, database, size, a.Moment.Attestations, voters)
+		a.Proof, err = Prove(ctx, database, size, a.Moment.Attestations, voters)
 		return err
 	})
 	return group.Wait()

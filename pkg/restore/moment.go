@@ -49,45 +49,6 @@ type Moment struct {
 // maxAttestations is how many of the newest hashes are kept. A forged segment may contain any number.
 const maxAttestations = 100_000
 
-// SnapshotAt writes the snapshot of the source at a revision into an empty file. It copies the
-// base, and removes later records or adds the changes up to the revision, byte for byte as the
-// source's database had them. Revision 0 means the last captured one. The file is a normal etcd
-// snapshot with its sha256.
-//
-// It needs a few MiB of memory, plus 60 bytes for each key with a lease and 100 for each lease. Errors are ErrGap,
-// ErrFork, ErrNotCaptured, and those of changes and of the file.
-func SnapshotAt(ctx context.Context, base *snapshot.File, revision int64, changes Changes, file *os.File) (*Moment, error) {
-	if err := checkFloor(base.Contents.CompactRevision, revision); err != nil {
-		return nil, err
-	}
-	if err := base.CopyDatabase(ctx, file); err != nil {
-		return nil, fmt.Errorf("copy the base: %w", err)
-	}
-	return replayTo(ctx, revision, changes, file)
-}
-
-// SnapshotAtInPlace is SnapshotAt without a copy: it changes the file of the base itself. So the disk needs
-// room for only one database.
-func SnapshotAtInPlace(ctx context.Context, base *snapshot.File, revision int64, changes Changes) (*Moment, error) {
-	if err := checkFloor(base.Contents.CompactRevision, revision); err != nil {
-		return nil, err
-	}
-	file, err := base.Unseal()
-	if err != nil {
-		return nil, fmt.Errorf("open the base: %w", err)
-	}
-	return replayTo(ctx, revision, changes, file)
-}
-
-// replayTo changes the base's database in file to the snapshot of a revision.
-func replayTo(ctx context.Context, revision int64, changes Changes, file *os.File) (*Moment, error) {
-	m, err := replayIn(ctx, file, revision, changes)
-	if err != nil {
-		return nil, err
-	}
-	return m, snapshot.Seal(ctx, file)
-}
-
 // LeaveRoom ends changes with ErrNoSpace before they fill the disk of dir, which a running etcd may be using. Their
 // size is not known in advance.
 func LeaveRoom(changes Changes, dir string) Changes {

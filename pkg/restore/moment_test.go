@@ -100,10 +100,20 @@ func base(t *testing.T, s *etcdtest.Server) *snapshot.File {
 	return file
 }
 
-// writeMoment calls SnapshotAt with a new file.
+// writeMoment advances a copy of the base.
 func writeMoment(ctx context.Context, base *snapshot.File, revision int64, changes Changes, path string) (m *Moment, err error) {
-	err = NewFile(path, func(file *os.File) (err error) {
-		m, err = SnapshotAt(ctx, base, revision, changes, file)
+	err = NewFile(path, func(file *os.File) error {
+		if err := errors.Join(base.CopyDatabase(ctx, file), snapshot.Seal(ctx, file)); err != nil {
+			return err
+		}
+		copied, err := snapshot.OpenFile(ctx, file, "")
+		if err != nil {
+			return err
+		}
+		advanced, err := Advance(ctx, copied, revision, changes, 1)
+		if err == nil {
+			m = advanced.Moment
+		}
 		return err
 	})
 	return m, err
@@ -197,12 +207,11 @@ func TestMomentAfterACompaction(t *testing.T) {
 // prove compares the snapshot at path with the hash of its source's only member.
 func prove(t *testing.T, path string, hash segment.Hash) (*Proof, error) {
 	t.Helper()
-	file, err := os.Open(path)
+	content, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer file.Close()
-	return Prove(t.Context(), file, []segment.Hash{hash}, 1)
+	return Prove(t.Context(), bytes.NewReader(content), int64(len(content)), []segment.Hash{hash}, 1)
 }
 
 // Prove finds any change to the captured data.

@@ -10,7 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// Replay takes the overlay of a base to a revision, as [SnapshotAt] does with a copy. It may read changes beyond the
+// Replay takes the overlay of a base to a revision, as [Advance] does with its file. It may read changes beyond the
 // revision. changes is nil if there are none.
 func Replay(ctx context.Context, over *snapshot.Overlay, revision int64, changes Changes) (*Moment, error) {
 	next, stop := orNone(changes).Ahead()

@@ -48,8 +48,6 @@ type Options struct {
 	// the snapshot's.
 	TargetVersion string
 	ClearAlarms   bool
-	// ScratchDir is for the working copy; empty means next to the target.
-	ScratchDir string
 	// Token is the value of --initial-cluster-token; empty means a new, unique one. Members that
 	// are built by separate plans find each other only if they have the same token. One that the first of
 	// those plans made also decides the revision, in place of Bump and HighestKnown.
@@ -68,7 +66,7 @@ type Plan struct {
 	NewRevision   int64             `json:"newRevision"`
 	TargetVersion string            `json:"targetVersion,omitempty"`
 	ClearAlarms   bool              `json:"clearAlarms"`
-	ScratchDir    string            `json:"scratchDir,omitempty"`
+	ScratchDir    string            `json:"scratchDir,omitempty"` // always empty; part of the JSON that scripts read
 	Warnings      []warning.Warning `json:"warnings,omitempty"`
 	DiskBytes     int64             `json:"diskBytes"` // peak space needed across all disks
 
@@ -79,8 +77,8 @@ type Plan struct {
 // ErrMembers, or report conflicting options.
 func NewPlan(file *snapshot.File, options Options) (*Plan, error) {
 	p := &Plan{
-		Snapshot: *file, ClearAlarms: options.ClearAlarms, ScratchDir: options.ScratchDir,
-		Token: options.Token, Warnings: slices.Clone(file.Warnings), consume: options.Consume && options.ScratchDir == "",
+		Snapshot: *file, ClearAlarms: options.ClearAlarms,
+		Token: options.Token, Warnings: slices.Clone(file.Warnings), consume: options.Consume,
 	}
 	if p.Token == "" {
 		p.Token = NewToken()
@@ -232,14 +230,6 @@ const (
 )
 
 // diskBytes returns the peak space needed across all file systems.
-func (p *Plan) diskBytes() int64 {
-	need := int64(len(p.Build)) * p.memberBytes()
-	if p.ScratchDir != "" {
-		need += p.scratchBytes()
-	}
-	return need
-}
+func (p *Plan) diskBytes() int64 { return int64(len(p.Build)) * p.memberBytes() }
 
-func (p *Plan) memberBytes() int64 { return p.scratchBytes() + walBytes }
-
-func (p *Plan) scratchBytes() int64 { return p.databaseSize() + growthBytes }
+func (p *Plan) memberBytes() int64 { return p.databaseSize() + growthBytes + walBytes }

@@ -234,13 +234,11 @@ func TestPlanWarnsOfAlarms(t *testing.T) {
 func TestPlanDisk(t *testing.T) {
 	s := threeMembers()
 	s.Size = 100 << 20
-	for scratch, want := range map[string]int64{"": 3 * (100 + 16 + 64) << 20, "/scratch": (3*(100+16+64) + 116) << 20} {
-		p, err := NewPlan(s, Options{OutDir: t.TempDir(), ScratchDir: scratch})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if p.DiskBytes != want {
-			t.Errorf("scratch %q: %d MiB, want %d", scratch, p.DiskBytes>>20, want>>20)
-		}
+	p, err := NewPlan(s, Options{OutDir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := int64(3 * (100 + 16 + 64) << 20); p.DiskBytes != want {
+		t.Errorf("%d MiB, want %d", p.DiskBytes>>20, want>>20)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -32,15 +31,7 @@ var ErrHash = errors.New("the restored data differs from the original")
 
 // Prove compares a snapshot with the hashes that members of its source reported, from the latest back to the first that
 // can be compared. It returns ErrHash if that hash differs.
-func Prove(ctx context.Context, file *os.File, hashes []segment.Hash, voters int) (*Proof, error) {
-	info, err := file.Stat()
-	if err != nil {
-		return nil, err
-	}
-	return proveIn(ctx, file, info.Size(), hashes, voters)
-}
-
-func proveIn(ctx context.Context, database io.ReaderAt, size int64, hashes []segment.Hash, voters int) (*Proof, error) {
+func Prove(ctx context.Context, database io.ReaderAt, size int64, hashes []segment.Hash, voters int) (*Proof, error) {
 	d, err := snapshot.OpenDatabase(ctx, database, size)
 	if err != nil {
 		return nil, err

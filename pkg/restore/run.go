@@ -59,13 +59,12 @@ func Run(ctx context.Context, plan *Plan, onStep func(string)) (report *Report, 
 
 // builder is the state of a Run.
 type builder struct {
-	plan    *Plan
-	onStep  func(string)
-	works   []work
-	made    []string // directories above the targets that the run created
-	scratch string
-	taken   tally // from the snapshot, if the plan trims
-	proven  bool
+	plan   *Plan
+	onStep func(string)
+	works  []work
+	made   []string // directories above the targets that the run created
+	taken  tally    // from the snapshot, if the plan trims
+	proven bool
 }
 
 // work is the directory in which a member is built. It contains "member".
@@ -135,12 +134,6 @@ func (b *builder) makeWork(target Target) error {
 func (b *builder) copyDatabase(ctx context.Context) error {
 	b.onStep("copy and verify the snapshot")
 	first := b.works[0].database()
-	if b.plan.ScratchDir != "" {
-		name := filepath.Join(b.plan.ScratchDir, NewToken()) // the folder may be shared with other restores
-		durable.SweepPartial(name)
-		b.scratch = durable.PartialName(name)
-		first = b.scratch
-	}
 	identity, err := readIdentity(b.works[0].database())
 	if err != nil {
 		return err
@@ -163,10 +156,7 @@ func (b *builder) copyDatabase(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("prepare the database: %w", err)
 	}
-	for _, w := range b.works {
-		if w.database() == first {
-			continue
-		}
+	for _, w := range b.works[1:] {
 		b.onStep("copy the database to " + w.target.Name)
 		if err := newDatabase(w.database(), func(f *os.File) error { return cloneFile(ctx, first, f) }); err != nil {
 			return fmt.Errorf("copy the database to %s: %w", w.target.Name, err)
@@ -251,16 +241,13 @@ func (w *work) place() error {
 // cleanUp removes the working files. Unless done is set, it also removes everything that was renamed into place, and
 // any parent directories that were created.
 func (b *builder) cleanUp(done bool) error {
-	var errs []error
 	for _, w := range b.works {
 		defer w.unlock()
 	}
-	if b.scratch != "" {
-		errs = append(errs, removeIfThere(b.scratch))
-	}
 	if done {
-		return errors.Join(errs...)
+		return nil
 	}
+	var errs []error
 	for _, w := range b.works {
 		errs = append(errs, os.RemoveAll(w.dir))
 		switch {

@@ -215,17 +215,14 @@ func TestRestoreIsPrivateAndLeavesNothingElse(t *testing.T) {
 	path := source.Save(t)
 	root := t.TempDir()
 	present := filepath.Join(root, "present") // an empty directory, like a mount point
-	scratch := filepath.Join(root, "scratch")
-	for _, dir := range []string{present, scratch} {
-		if err := os.Mkdir(dir, 0o755); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.Mkdir(present, 0o755); err != nil {
+		t.Fatal(err)
 	}
 	members := []Target{
 		{Name: "a", PeerURLs: []string{"http://127.0.0.1:1"}, Dir: present},
 		{Name: "b", PeerURLs: []string{"http://127.0.0.1:2"}, Dir: filepath.Join(root, "absent")},
 	}
-	for _, member := range run(t, path, Options{Members: members, ScratchDir: scratch}).Built {
+	for _, member := range run(t, path, Options{Members: members}).Built {
 		err := filepath.WalkDir(filepath.Join(member.Dir, "member"), func(path string, entry fs.DirEntry, err error) error {
 			if err != nil {
 				return err
@@ -243,7 +240,7 @@ func TestRestoreIsPrivateAndLeavesNothingElse(t *testing.T) {
 			t.Errorf("%s holds %q", member.Name, got)
 		}
 	}
-	if got := strings.Join(list(t, root), " ") + " " + strings.Join(list(t, present), " ") + strings.Join(list(t, scratch), " "); got != "absent present scratch member" {
+	if got := strings.Join(list(t, root), " ") + " " + strings.Join(list(t, present), " "); got != "absent present member" {
 		t.Errorf("left: %s", got)
 	}
 }

@@ -52,18 +52,13 @@ func (s *Salvaged) Warnings() (warnings []warning.Warning) {
 	return warnings
 }
 
-// Salvage writes a snapshot of a data directory into a new file: its database, with its write-ahead
+// SalvageWithLog writes a snapshot of a data directory into a new file: its database, with its write-ahead
 // log applied as etcd does it, up to a revision, or to the end if revision is 0. It doesn't change
-// the directory, and no etcd may run on it.
+// the directory, and no etcd may run on it. logDir is etcd's --wal-dir; empty means the usual place.
 //
 // It applies the whole log, because HardState.Commit lags behind what was acknowledged (etcd
 // --force-new-cluster stops there and loses writes). It needs as much memory as the log since the
 // last raft snapshot. If it fails, it leaves no file.
-func Salvage(ctx context.Context, dataDir string, revision int64, path string) (*Salvaged, error) {
-	return SalvageWithLog(ctx, dataDir, "", revision, path)
-}
-
-// SalvageWithLog is [Salvage] for a member whose log is in logDir, as with etcd's --wal-dir. Empty means the usual place.
 func SalvageWithLog(ctx context.Context, dataDir, logDir string, revision int64, path string) (*Salvaged, error) {
 	database := filepath.Join(snapshot.MemberDir(dataDir), "snap", "db")
 	if err := checkStopped(ctx, database); err != nil {

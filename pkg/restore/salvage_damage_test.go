@@ -146,7 +146,7 @@ func TestSalvageWarnsOfZerosInAValue(t *testing.T) {
 	if err := os.WriteFile(path, database, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, err := Salvage(t.Context(), filepath.Join(cluster.Members[0].Dir, "member"), 0, filepath.Join(t.TempDir(), "out.db"))
+	s, err := SalvageWithLog(t.Context(), filepath.Join(cluster.Members[0].Dir, "member"), "", 0, filepath.Join(t.TempDir(), "out.db"))
 	if err != nil || len(s.Warnings()) != 1 || !strings.Contains(s.Warnings()[0].String(), "1 value, such as large") {
 		t.Errorf("%+v, %v", s, err)
 	}
@@ -169,7 +169,7 @@ func TestSalvageWithAnotherClustersLog(t *testing.T) {
 	if err := errors.Join(os.RemoveAll(usualLogDir(dir)), os.Rename(log, usualLogDir(dir))); err != nil {
 		t.Fatal(err)
 	}
-	if s, err := Salvage(t.Context(), dir, 0, out); err != nil || !strings.Contains(s.Doubt, "another cluster") {
+	if s, err := SalvageWithLog(t.Context(), dir, "", 0, out); err != nil || !strings.Contains(s.Doubt, "another cluster") {
 		t.Errorf("in the data directory: %+v, %v", s, err)
 	}
 }

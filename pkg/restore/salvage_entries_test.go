@@ -69,7 +69,7 @@ func TestSalvageSkipsRequestsOfTheOldAPI(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := stoppedWith(t, []byte(old), []byte("\x08\x08\x12\x07\x08\x08\x12\x03PUT"), put)
-	s, err := Salvage(t.Context(), dir, 0, filepath.Join(t.TempDir(), "out.db"))
+	s, err := SalvageWithLog(t.Context(), dir, "", 0, filepath.Join(t.TempDir(), "out.db"))
 	if err != nil || s.Database != 2 || s.Revision != 3 {
 		t.Fatalf("%+v, %v", s, err)
 	}
@@ -81,7 +81,7 @@ func TestSalvageSkipsRequestsOfTheOldAPI(t *testing.T) {
 func TestAnUnknownRequestIsNoDamageOfTheDatabase(t *testing.T) {
 	t.Parallel()
 	dir := stoppedWith(t, []byte("\x08\x07\xa2\xf4\x01\x00")) // it has only an ID, and a field that no etcd has yet
-	_, err := Salvage(t.Context(), dir, 0, filepath.Join(t.TempDir(), "out.db"))
+	_, err := SalvageWithLog(t.Context(), dir, "", 0, filepath.Join(t.TempDir(), "out.db"))
 	if !errors.Is(err, ErrNoLog) || errors.Is(err, snapshot.ErrDamaged) {
 		t.Errorf("got %v, want only ErrNoLog", err)
 	}

@@ -3,7 +3,6 @@ package restore
 import (
 	"fmt"
 	"math"
-	"path/filepath"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/client/pkg/v3/types"
@@ -54,13 +53,8 @@ func readLog(dir string, index uint64) (_ *raftLog, err error) {
 	return &raftLog{types.ID(writer.GetNodeID()), hard, entries, from.GetIndex() + uint64(len(entries))}, nil
 }
 
-// LogEnd returns the raft term and index of the last entry in a data directory's write-ahead log. Of two members, the
+// LogEndIn returns the raft term and index of the last entry in the folder of a write-ahead log. Of two members, the
 // one with the higher term, or else the higher index, has every committed entry that the other has.
-func LogEnd(dataDir string) (term, index uint64, err error) {
-	return LogEndIn(filepath.Join(dataDir, "member", "wal"))
-}
-
-// LogEndIn is [LogEnd] for the folder of the log.
 func LogEndIn(dir string) (term, index uint64, err error) {
 	log, err := readLog(dir, math.MaxUint64)
 	if err != nil {

@@ -71,7 +71,7 @@ func TestSalvage(t *testing.T) {
 	for _, revision := range []int64{0, last - 1, last - 20, last - 50, 10} {
 		t.Run(fmt.Sprint(revision), func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "salvaged.db")
-			s, err := Salvage(t.Context(), dir, revision, path)
+			s, err := SalvageWithLog(t.Context(), dir, "", revision, path)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -103,20 +103,20 @@ func TestSalvageRefuses(t *testing.T) {
 	cluster.Fill(10, 10)
 	member := cluster.Members[0]
 	out := filepath.Join(t.TempDir(), "out.db")
-	if _, err := Salvage(t.Context(), member.Dir, 0, out); !errors.Is(err, ErrRunning) {
+	if _, err := SalvageWithLog(t.Context(), member.Dir, "", 0, out); !errors.Is(err, ErrRunning) {
 		t.Errorf("of a running etcd: %v, want ErrRunning", err)
 	}
 	member.Stop()
-	if _, err := Salvage(t.Context(), member.Dir, 9999, out); !errors.Is(err, ErrNotCaptured) {
+	if _, err := SalvageWithLog(t.Context(), member.Dir, "", 9999, out); !errors.Is(err, ErrNotCaptured) {
 		t.Errorf("beyond the log: %v, want ErrNotCaptured", err)
 	}
-	if _, err := Salvage(t.Context(), t.TempDir(), 0, out); !errors.Is(err, os.ErrNotExist) {
+	if _, err := SalvageWithLog(t.Context(), t.TempDir(), "", 0, out); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("of nothing: %v", err)
 	}
 	if err := os.RemoveAll(filepath.Join(member.Dir, "member", "wal")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Salvage(t.Context(), member.Dir, 0, out); !errors.Is(err, ErrNoLog) {
+	if _, err := SalvageWithLog(t.Context(), member.Dir, "", 0, out); !errors.Is(err, ErrNoLog) {
 		t.Errorf("without a log: %v, want ErrNoLog", err)
 	}
 	if _, err := os.Lstat(out); !errors.Is(err, os.ErrNotExist) {

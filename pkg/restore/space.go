@@ -26,11 +26,6 @@ func checkSpace(plan *Plan) error {
 		}
 		return nil
 	}
-	if plan.ScratchDir != "" {
-		if err := add(plan.ScratchDir, plan.scratchBytes()); err != nil {
-			return err
-		}
-	}
 	for i, target := range plan.Build {
 		bytes := plan.memberBytes()
 		if i == 0 && plan.consume && !plan.trims() {

@@ -324,7 +324,7 @@ func (v *verifier) run(ctx context.Context, span store.Span) error {
 	for _, group := range groupHashes(result.Moment.Attestations) {
 		proof := result.Proof
 		if proof.Revision != group[0].Revision || proof.From != group[0].CompactRevision {
-			proof, err = proveIn(ctx, over, over.Size(), group, proof.Voters)
+			proof, err = Prove(ctx, over, over.Size(), group, proof.Voters)
 			if err != nil {
 				return err
 			}

@@ -16,9 +16,8 @@ const (
 
 // Sizes in bytes.
 const (
-	bodyHeadSize   = 16
-	blockHeadSize  = 56
-	indexEntrySize = 40
+	bodyHeadSize  = 16
+	blockHeadSize = 56
 	// footerEndSize is the size of the footer's fixed end, which says how long the footer is.
 	footerEndSize = 4 + 4 + 8
 )

@@ -85,18 +85,9 @@ func Open(ctx context.Context, path string) (*File, error) {
 	return open(ctx, path, checkSHA256)
 }
 
-// Inspect is Open for a file that was just written. sum is the CRC-32C of the bytes that were
+// InspectFile is Open for a file that was just written, and leaves SHA256 empty. sum is the CRC-32C of the bytes that were
 // written, whose sha256 is already checked. Comparing it shows whether the same bytes are read
 // back, and costs a tenth of the sha256.
-func Inspect(ctx context.Context, path string, sum uint32) (etcd.Contents, error) {
-	f, err := InspectFile(ctx, path, sum)
-	if err != nil {
-		return etcd.Contents{}, err
-	}
-	return f.Contents, nil
-}
-
-// InspectFile is [Inspect] for all that a File has, except its SHA256.
 func InspectFile(ctx context.Context, path string, sum uint32) (*File, error) {
 	return open(ctx, path, func(ctx context.Context, r io.ReaderAt, size int64) (string, error) {
 		return "", checkCRC(ctx, r, size, sum)

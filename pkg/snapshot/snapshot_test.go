@@ -256,7 +256,7 @@ func TestInspect(t *testing.T) {
 		t.Fatal(err)
 	}
 	sum := crc32.Checksum(content, castagnoli)
-	got, err := Inspect(t.Context(), path, sum)
+	got, err := InspectFile(t.Context(), path, sum)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -267,10 +267,10 @@ func TestInspect(t *testing.T) {
 	if whole := sha256.Sum256(content); opened.SHA256 != hex.EncodeToString(whole[:]) {
 		t.Errorf("sha256 of the file %x, reported %s", whole, opened.SHA256)
 	}
-	if diff := cmp.Diff(opened.Contents, got); diff != "" {
+	if diff := cmp.Diff(opened.Contents, got.Contents); diff != "" {
 		t.Errorf("Inspect differs from Open:\n%s", diff)
 	}
-	if _, err := Inspect(t.Context(), path, sum+1); !errors.Is(err, ErrDamaged) {
+	if _, err := InspectFile(t.Context(), path, sum+1); !errors.Is(err, ErrDamaged) {
 		t.Errorf("Inspect with another sum = %v", err)
 	}
 }

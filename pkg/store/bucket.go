@@ -39,11 +39,9 @@ type Bucket struct {
 	prefix    string      // of all keys, in an object store
 	versioned atomic.Bool // Try has found that it keeps versions
 
-	onShared *func(error) // may be nil; a function itself can't be compared
+	onShared func(error) // may be nil
 	shared   sync.Once
 }
-
-var _ map[Bucket]bool // it was released as a type that can be compared
 
 // String returns the bucket's location as [Location.String] does, with what the environment or a profile has added. The
 // path of a folder is absolute.
@@ -101,11 +99,7 @@ func openFolder(dir string, create bool, access Access) (*Bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w %q: %w", ErrLocation, dir, err)
 	}
-	folder := &Bucket{Bucket: b, name: dir, dir: dir, share: &share{dir: dir, limit: shareLimit}}
-	if access.OnShared != nil {
-		folder.onShared = &access.OnShared
-	}
-	return folder, nil
+	return &Bucket{Bucket: b, name: dir, dir: dir, share: &share{dir: dir, limit: shareLimit}, onShared: access.OnShared}, nil
 }
 
 func openObjects(ctx context.Context, l Location, access Access, limit time.Duration) (*Bucket, error) {
@@ -232,7 +226,7 @@ func (b *Bucket) unlessRefused(err error) error {
 	}
 	if b.onShared != nil {
 		b.shared.Do(func() {
-			(*b.onShared)(fmt.Errorf("folder %s refuses chmod: %w", b.dir, cmp.Or(errors.Unwrap(err), err)))
+			b.onShared(fmt.Errorf("folder %s refuses chmod: %w", b.dir, cmp.Or(errors.Unwrap(err), err)))
 		})
 	}
 	return nil

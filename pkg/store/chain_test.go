@@ -139,7 +139,7 @@ func TestPlanPruning(t *testing.T) {
 		{"by size, old bases first", Keep{Within: 48 * time.Hour, Daily: 9, MaxSize: 110*49 + 100*3}, hours - 49 - 3, hours - 49},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			p := c.PlanPruning(test.keep, now)
+			p := PlanPruning([]*Contents{c}, test.keep, now)[0]
 			if len(p.Bases) != test.bases || len(p.Segments) != test.segments {
 				t.Errorf("%d bases and %d segments go, want %d and %d", len(p.Bases), len(p.Segments), test.bases, test.segments)
 			}
@@ -157,7 +157,7 @@ func TestPlanPruning(t *testing.T) {
 func TestPruningLeavesWhatItSays(t *testing.T) {
 	c := history([]Base{baseAt(0, 0, 10), baseAt(1440, 19, 20), baseAt(2880, 29, 30), baseAt(4320, 39, 40)},
 		segmentAt(5, 11, 20), segmentAt(1445, 21, 30), segmentAt(2885, 31, 40), segmentAt(4325, 41, 50))
-	p := c.PlanPruning(Keep{Last: 1, Daily: 2}, at(10000))
+	p := PlanPruning([]*Contents{c}, Keep{Last: 1, Daily: 2}, at(10000))[0]
 	if len(p.Bases) != 2 || len(p.Segments) != 2 { // the last day is never deleted
 		t.Fatalf("%d bases and %d segments go, want 2 and 2", len(p.Bases), len(p.Segments))
 	}
@@ -189,7 +189,7 @@ func TestPruningKeepsALossALoss(t *testing.T) {
 		{"nothing that can be restored goes", Keep{Last: 9}, nil},
 		{"both sides go", Keep{Last: 1}, []Hole{{First: 1, Last: 15}, {First: 29, Last: 38}}},
 	} {
-		p := before.PlanPruning(test.keep, at(10000))
+		p := PlanPruning([]*Contents{before}, test.keep, at(10000))[0]
 		for i := range p.Holes {
 			p.Holes[i].At = time.Time{}
 		}
@@ -203,7 +203,7 @@ func TestDamagedBaseKeepsItsChanges(t *testing.T) {
 	c := history([]Base{baseAt(2880, 29, 30), baseAt(4320, 39, 40), baseAt(5760, 49, 50)}, segmentAt(5, 11, 30), segmentAt(2885, 31, 40))
 	c.Idle = []Mark{{Revision: 50, Time: at(5761), Writer: 1}}
 	c.broken = []Mark{baseAt(0, 0, 10).Mark}
-	if p := c.PlanPruning(Keep{Last: 1}, at(10000)); len(p.Segments) != 1 || p.Segments[0].First != 31 {
+	if p := PlanPruning([]*Contents{c}, Keep{Last: 1}, at(10000))[0]; len(p.Segments) != 1 || p.Segments[0].First != 31 {
 		t.Errorf("deletes %v, want of the segments only the one from 31", p.Names)
 	}
 }

@@ -34,7 +34,7 @@ func TestKeyFileInOneLine(t *testing.T) {
 		if err != nil || len(got) != 2 || got[0].(*age.X25519Identity).String() != identity.String() {
 			t.Errorf("%q: %d keys, %v", lineEnd, len(got), err)
 		}
-		if got, err := ReadSigner(sshFile); err != nil || !got.Equal(signer) {
+		if got, err := ReadSigner(sshFile, nil); err != nil || !got.Equal(signer) {
 			t.Errorf("%q: signing key: %v", lineEnd, err)
 		}
 	}

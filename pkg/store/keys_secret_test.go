@@ -19,7 +19,7 @@ func TestErrorsDoNotRepeatPrivateKeys(t *testing.T) {
 		_, recipient := store.ParseRecipients([]string{key})
 		_, identity := store.ReadIdentities([]string{key}, nil)
 		_, writer := store.ParseWriters([]string{key})
-		_, signer := store.ReadSigner(key)
+		_, signer := store.ReadSigner(key, nil)
 		for _, err := range []error{recipient, identity, writer, signer} {
 			if !errors.Is(err, store.ErrKeys) || strings.Contains(err.Error(), body) || !strings.Contains(err.Error(), "secret key") {
 				t.Errorf("%q: %v", key, err)

@@ -17,12 +17,6 @@ import (
 // notesFolder is next to the timelines. Its name is no timeline's ID, so readers pass over it.
 const notesFolder = "agents"
 
-// Answers returns nil if the store lists the archive's notes.
-func (a *Archive) Answers(ctx context.Context) error {
-	_, err := a.bucket.objects(ctx, a.key(notesFolder, ""))
-	return err
-}
-
 // Notes is a series of small documents through which the agents of an archive agree on a writer. They are numbered
 // from 1, and each is written once. No restore depends on them.
 //

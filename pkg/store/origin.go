@@ -193,12 +193,9 @@ func ParseWriter(line string) (ed25519.PublicKey, error) {
 	return nil, fmt.Errorf("the key has the type %s, but must be ssh-ed25519", public.Type())
 }
 
-// ReadSigner reads a writer's private key: ed25519, in the format of ssh-keygen or PKCS #8. It must
-// have no passphrase, because no one can type it for a continuous backup. Errors are ErrKeys.
-func ReadSigner(path string) (ed25519.PrivateKey, error) { return ReadSignerWith(path, nil) }
-
-// ReadSignerWith is [ReadSigner] for a key that may have a passphrase. passphrase is as for [ReadIdentities].
-func ReadSignerWith(path string, passphrase func(file string) (string, error)) (ed25519.PrivateKey, error) {
+// ReadSigner reads a writer's private key: ed25519, in the format of ssh-keygen or PKCS #8. passphrase is as for
+// [ReadIdentities]. Errors are ErrKeys.
+func ReadSigner(path string, passphrase func(file string) (string, error)) (ed25519.PrivateKey, error) {
 	if input.HasKey(path) {
 		return nil, fmt.Errorf("%w %s: %w", ErrSigner, input.HiddenKey, errNotFile)
 	}

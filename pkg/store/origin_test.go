@@ -363,7 +363,7 @@ func TestWriterKeys(t *testing.T) {
 	}
 	openssh := file("openssh", pem.EncodeToMemory(block))
 	for _, path := range []string{openssh, file("pkcs8", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8}))} {
-		if got, err := ReadSigner(path); err != nil || !got.Equal(key) {
+		if got, err := ReadSigner(path, nil); err != nil || !got.Equal(key) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
@@ -373,7 +373,7 @@ func TestWriterKeys(t *testing.T) {
 		}
 	}
 	for _, bad := range []string{"/no/such", several, file("locked", pem.EncodeToMemory(locked))} {
-		if _, err := ReadSigner(bad); !errors.Is(err, ErrKeys) {
+		if _, err := ReadSigner(bad, nil); !errors.Is(err, ErrKeys) {
 			t.Errorf("writer's key %s: %v, want ErrKeys", bad, err)
 		}
 	}
@@ -410,7 +410,7 @@ func TestPlantedTwinDoesNotDeleteData(t *testing.T) {
 	if err := s.bucket.WriteAll(t.Context(), writer.key(s.timeline.ID, writer.baseObject(mark, true)), make([]byte, len(before)), nil); err != nil {
 		t.Fatal(err)
 	}
-	p := contentsOf(t, writer, s.timeline).PlanPruning(Keep{Last: 1}, at(9*24*60))
+	p := PlanPruning([]*Contents{contentsOf(t, writer, s.timeline)}, Keep{Last: 1}, at(9*24*60))[0]
 	if err := writer.Prune(t.Context(), p); err != nil || len(p.Bases) == 0 {
 		t.Fatalf("%d bases go, %v", len(p.Bases), err)
 	}

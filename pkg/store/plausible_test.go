@@ -125,7 +125,7 @@ func TestForgedObjectsMakeNothingGo(t *testing.T) {
 		for _, keep := range []Keep{{Last: 1}, {Last: 3}, {Within: 5 * 24 * time.Hour}, {Daily: 5}, {Within: 48 * time.Hour, Weekly: 2}, {MaxSize: 500}} {
 			for _, now := range []time.Time{at(11 * day), at(60 * day)} { // while the archive is in use, and long after
 				goes := map[string]bool{}
-				for _, name := range written().PlanPruning(keep, now).Names {
+				for _, name := range PlanPruning([]*Contents{written()}, keep, now)[0].Names {
 					goes[name] = true
 				}
 				for _, refused := range []error{nil, ErrOrigin} { // without trusted writers, and with them
@@ -137,7 +137,7 @@ func TestForgedObjectsMakeNothingGo(t *testing.T) {
 						}
 					}
 					c.order()
-					for _, name := range c.PlanPruning(keep, now).Names {
+					for _, name := range PlanPruning([]*Contents{c}, keep, now)[0].Names {
 						if !goes[name] {
 							t.Errorf("%s, refused %v, keep %+v: %s goes", what, refused, keep, name)
 						}
@@ -217,7 +217,7 @@ func TestPlantedBaseTakesOnePlace(t *testing.T) {
 	for _, now := range []time.Time{at(10 * day), at(60 * day)} { // while the archive is in use, and long after
 		for _, keep := range []Keep{{Last: 1}, {Last: 10}, {Within: 5 * 24 * time.Hour}, {Daily: 5}, {Within: 48 * time.Hour, Daily: 7}, {MaxSize: 2000}} {
 			goes := map[string]bool{}
-			for _, name := range written().PlanPruning(keep, now).Names {
+			for _, name := range PlanPruning([]*Contents{written()}, keep, now)[0].Names {
 				goes[name] = true
 			}
 			for label := 0; label <= 10*day; label += 2*day + 360 {
@@ -228,7 +228,7 @@ func TestPlantedBaseTakesOnePlace(t *testing.T) {
 					c.Bases = append(c.Bases, planted)
 					c.order()
 					var more []string
-					for _, name := range c.PlanPruning(keep, now).Names {
+					for _, name := range PlanPruning([]*Contents{c}, keep, now)[0].Names {
 						if !goes[name] && name != planted.name("base") {
 							more = append(more, name)
 						}

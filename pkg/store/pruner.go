@@ -49,7 +49,7 @@ func (r *Pruner) Plan(ctx context.Context, a *Archive, keep Keep, now time.Time)
 	r.forget(all)
 	var plans []*Pruning
 	for again := true; again; { // each round leaves out objects, until the plans rely on none that is unusable
-		plans = planPruning(all, keep, now)
+		plans = PlanPruning(all, keep, now)
 		err := refuseSigned(a, plans)
 		if err == nil {
 			again, err = r.doubtSegments(ctx, a, all, plans, keep.MaxSize > 0 && bytes > keep.MaxSize)

@@ -76,16 +76,12 @@ type replacement struct {
 	newer    []Base // the kept bases that are newer than everything deleted, ascending
 }
 
-// PlanPruning returns what the rules delete from an archive that has only this timeline. They never delete the newest
-// base with the changes after it, or anything from the last day. Ages are relative to the newest time in the archive,
-// so that a writer that stopped loses nothing, even if the clock here is wrong.
-func (c *Contents) PlanPruning(keep Keep, now time.Time) *Pruning {
-	return planPruning([]*Contents{c}, keep, now)[0]
-}
-
-// planPruning is PlanPruning for all timelines of an archive, which are in the order of Timelines. It returns a plan for
-// each. Timelines of different clusters don't count against each other, because anyone could have added one.
-func planPruning(all []*Contents, keep Keep, now time.Time) (plans []*Pruning) {
+// PlanPruning returns what the rules delete from each timeline of an archive, which are in the order of Timelines.
+// Timelines of different clusters don't count against each other, because anyone could have added one.
+//
+// The rules never delete the newest base with the changes after it, or anything from the last day. Ages are relative to
+// the newest time in the archive, so that a writer that stopped loses nothing, even if the clock here is wrong.
+func PlanPruning(all []*Contents, keep Keep, now time.Time) (plans []*Pruning) {
 	var lines []*line
 	for _, c := range all {
 		lines = append(lines, newLine(c, now))

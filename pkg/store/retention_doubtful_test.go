@@ -31,7 +31,7 @@ func TestADoubtfulBaseTakesNoOthersPlace(t *testing.T) {
 			}
 		}
 		var stay []int
-		for i, plan := range planPruning(all, test.keep, at(8*minutesPerDay+120)) {
+		for i, plan := range PlanPruning(all, test.keep, at(8*minutesPerDay+120)) {
 			for j, b := range all[i].Bases {
 				if !slices.ContainsFunc(plan.Bases, func(gone Base) bool { return gone.Mark == b.Mark }) {
 					stay = append(stay, test.days[i][j])

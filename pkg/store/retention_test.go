@@ -137,7 +137,7 @@ func TestRetentionOverTimelines(t *testing.T) {
 			if test.change != nil {
 				test.change(all)
 			}
-			if got := keptText(all, planPruning(all, test.keep, at(test.now*minutesPerDay))); got != test.want {
+			if got := keptText(all, PlanPruning(all, test.keep, at(test.now*minutesPerDay))); got != test.want {
 				t.Errorf("%s stay, want %s", got, test.want)
 			}
 		})
@@ -170,7 +170,7 @@ func TestOneWrongClockOverTimelines(t *testing.T) {
 		if wrong == all[len(all)-1] && random.IntN(2) == 0 {
 			now = now.Add(offset)
 		}
-		for i, p := range planPruning(all, Keep{Within: time.Duration(within) * day}, now) {
+		for i, p := range PlanPruning(all, Keep{Within: time.Duration(within) * day}, now) {
 			for _, b := range p.Bases {
 				if age := at(today * minutesPerDay).Sub(b.Stored); age < time.Duration(within)*day {
 					t.Fatalf("seed %d, days %v, offset %s, within %d days: a base of %s ago is deleted from timeline %d", seed, days, offset, within, age, i)

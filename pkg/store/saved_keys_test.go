@@ -43,7 +43,7 @@ func TestKeysAsPeopleSaveThem(t *testing.T) {
 		_, sshErr := ReadIdentities(saveKey(t, save(string(pem.EncodeToMemory(block)))), nil)
 		recipients, recipientErr := ParseRecipients(saveKey(t, save(identity.Recipient().String()+"\n")))
 		writers, writerErr := ParseWriters(saveKey(t, save(string(ssh.MarshalAuthorizedKey(public)))))
-		signer, signerErr := ReadSigner(saveKey(t, save(string(pem.EncodeToMemory(block))))[0])
+		signer, signerErr := ReadSigner(saveKey(t, save(string(pem.EncodeToMemory(block))))[0], nil)
 		if err := errors.Join(err, sshErr, recipientErr, writerErr, signerErr); err != nil || len(identities)+len(recipients)+len(writers) != 3 || !signer.Equal(private) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -70,7 +70,7 @@ func TestErrorsShowNoLineOfAKeyFile(t *testing.T) {
 	_, identityErr := ReadIdentities(path, nil)
 	_, recipientErr := ParseRecipients(path)
 	_, writerErr := ParseWriters(path)
-	_, signerErr := ReadSigner(path[0])
+	_, signerErr := ReadSigner(path[0], nil)
 	for _, err := range []error{identityErr, recipientErr, writerErr, signerErr} {
 		if err == nil || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("got %v", err)

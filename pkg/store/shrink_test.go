@@ -19,7 +19,7 @@ func TestShrinkingKeepsADay(t *testing.T) {
 		segments = append(segments, segmentAt(i/6, first+1, first+10))
 	}
 	c := history(bases, segments...)
-	if p := c.PlanPruning(Keep{MaxSize: 1}, at(86_400/6)); len(p.Kept) != 24 {
+	if p := PlanPruning([]*Contents{c}, Keep{MaxSize: 1}, at(86_400/6))[0]; len(p.Kept) != 24 {
 		t.Errorf("%d bases are kept, want those of the last day", len(p.Kept))
 	}
 }

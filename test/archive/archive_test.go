@@ -262,7 +262,11 @@ func restoreOne(t *testing.T, archive *store.Archive, c *store.Contents, revisio
 // compareHash compares what was restored with what the server had.
 func compareHash(t *testing.T, file *os.File, hash segment.Hash) error {
 	t.Helper()
-	proof, err := restore.Prove(t.Context(), file, []segment.Hash{hash}, 1)
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	proof, err := restore.Prove(t.Context(), file, info.Size(), []segment.Hash{hash}, 1)
 	if err == nil && !proof.Proven {
 		err = errors.New(proof.Reason)
 	}
@@ -270,7 +274,7 @@ func compareHash(t *testing.T, file *os.File, hash segment.Hash) error {
 }
 
 // makeMoment makes a moment's snapshot, as restore does.
-func makeMoment(t *testing.T, archive *store.Archive, c *store.Contents, revision int64) (*os.File, *restore.Moment, error) {
+func makeMoment(t *testing.T, archive *store.Archive, c *store.Contents, revision int64) (*os.File, *restore.Advanced, error) {
 	t.Helper()
 	plan, err := restore.PlanArchive(t.Context(), archive, c, restore.When{Revision: segment.Revision(revision)})
 	if err != nil {
@@ -287,8 +291,8 @@ func makeMoment(t *testing.T, archive *store.Archive, c *store.Contents, revisio
 	}
 	reading := restore.ReadChain(t.Context(), archive, c.Timeline.ID, plan.Chain)
 	defer reading.Close()
-	moment, err := restore.SnapshotAtInPlace(t.Context(), base, revision, reading.Next)
-	return file, moment, err
+	advanced, err := restore.Advance(t.Context(), base, revision, reading.Next, 1)
+	return file, advanced, err
 }
 
 // errWrong means that a restore succeeded and the data differs from the server's.

@@ -61,12 +61,11 @@ var errNoProof = errors.New("no hash proves it up to there")
 func (a *archived) prove(t *testing.T, revision int64) (*os.File, error) {
 	t.Helper()
 	archive, list := a.timelines()
-	file, moment, err := makeMoment(t, archive, list[0], revision)
+	file, advanced, err := makeMoment(t, archive, list[0], revision)
 	if err != nil {
 		return nil, err
 	}
-	proof, err := restore.Prove(t.Context(), file, moment.Attestations, 1)
-	if err == nil && int64(proof.Revision) < revision {
+	if int64(advanced.Proof.Revision) < revision {
 		err = errNoProof
 	}
 	return file, err

@@ -45,7 +45,7 @@ func benchGrowth(ctx context.Context) (err error) {
 			restores, c = append(restores, time.Since(began)), listing(segments, 360)
 			runtime.GC()
 			began = time.Now()
-			c.PlanPruning(store.Keep{MaxSize: 1}, c.Segments[segments-1].Time)
+			store.PlanPruning([]*store.Contents{c}, store.Keep{MaxSize: 1}, c.Segments[segments-1].Time)
 			prunings = append(prunings, time.Since(began))
 		}
 		if restoring[i], pruning[i] = p(restores, 50), p(prunings, 50); i == 0 {

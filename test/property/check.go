@@ -101,7 +101,11 @@ func (r *run) compareRestored(state *restore.Advanced, want truth) {
 
 func (r *run) compare(file *os.File, moment *restore.Moment, want truth) {
 	if !want.hash.IsZero() {
-		switch proof, err := restore.Prove(r.t.Context(), file, []segment.Hash{want.hash}, 1); {
+		info, err := file.Stat()
+		if err != nil {
+			r.t.Fatal(err)
+		}
+		switch proof, err := restore.Prove(r.t.Context(), file, info.Size(), []segment.Hash{want.hash}, 1); {
 		case err != nil:
 			r.t.Errorf("revision %d (base %d): %v", want.revision, moment.Base, err)
 		case proof.Proven:

@@ -186,7 +186,7 @@ func TestKeepWithinAfterAWrongClock(t *testing.T) {
 				s.now = s.now.Add(6 * time.Hour)
 			}
 			before := s.contents()
-			p := before.PlanPruning(store.Keep{Within: 14 * 24 * time.Hour}, s.now)
+			p := store.PlanPruning([]*store.Contents{before}, store.Keep{Within: 14 * 24 * time.Hour}, s.now)[0]
 			if err := s.archive.Prune(t.Context(), p); err != nil {
 				t.Fatal(err)
 			}
@@ -215,7 +215,7 @@ func TestPruneByAClockAhead(t *testing.T) {
 		s.change()
 		s.flush(s.writers[0])
 		s.base(s.writers[0])
-		if err := s.archive.Prune(t.Context(), s.contents().PlanPruning(store.Keep{Within: 14 * 24 * time.Hour}, s.now)); err != nil {
+		if err := s.archive.Prune(t.Context(), store.PlanPruning([]*store.Contents{s.contents()}, store.Keep{Within: 14 * 24 * time.Hour}, s.now)[0]); err != nil {
 			t.Fatal(err)
 		}
 		if left := len(s.contents().Bases); left < min(day+1, 15) || left > 17 {

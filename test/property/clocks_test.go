@@ -257,7 +257,7 @@ func (s *simulated) contents() *store.Contents {
 // prune prunes, and checks that every moment that should be kept can be restored.
 func (s *simulated) prune(within time.Duration) {
 	before := s.contents()
-	p := before.PlanPruning(store.Keep{Within: within, Daily: s.random.IntN(5)}, s.now)
+	p := store.PlanPruning([]*store.Contents{before}, store.Keep{Within: within, Daily: s.random.IntN(5)}, s.now)[0]
 	if err := s.archive.Prune(s.t.Context(), p); err != nil {
 		s.t.Fatal(err)
 	}

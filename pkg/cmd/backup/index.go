@@ -63,7 +63,8 @@ func (o *indexOptions) run(ctx context.Context) error {
 	}
 	writer := store.Keys{Recipients: recipients}
 	if o.SignKey != "" {
-		if writer.Signer, err = store.ReadSignerWith(o.SignKey, spec.Archive.Passphrase); err != nil {
+		writer.Signer, err = store.ReadSigner(o.SignKey, spec.Archive.Passphrase)
+		if err != nil {
 			return err
 		}
 	}

@@ -117,7 +117,8 @@ func (s *Session) WriterKeys(f ArchiveFlags, passphrase func(file string) (strin
 	if keys.Recipients, err = s.WriterRecipients(f); err != nil || f.SignKey == "" {
 		return keys, err
 	}
-	if keys.Signer, err = store.ReadSignerWith(f.SignKey, passphrase); err != nil {
+	keys.Signer, err = store.ReadSigner(f.SignKey, passphrase)
+	if err != nil {
 		return keys, WithHints(err, signerHint)
 	}
 	return keys, nil

@@ -34,16 +34,6 @@ func (o *Opened) List(ctx context.Context, only store.TimelineID) (timelines []s
 	return timelines, damage, nil
 }
 
-// Trusted returns the contents of a timeline. If the archive was opened with trusted writers, it leaves out what they
-// did not sign.
-func Trusted(ctx context.Context, a *store.Archive, t store.Timeline) (*store.Contents, error) {
-	c, err := a.Contents(ctx, t)
-	if err != nil || !a.Origin().Proven {
-		return c, err
-	}
-	return a.Signed(ctx, c)
-}
-
 // timeline is the timeline of an archive that is read.
 type timeline struct {
 	*lineage
