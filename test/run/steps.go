@@ -43,8 +43,8 @@ func recoverApart(c call) []call {
 func toolPackages() []string {
 	return []string{
 		"./pkg/etcd", "./pkg/maintain", "./pkg/node", "./pkg/past/serve", "./pkg/recover", "./pkg/restore", "./pkg/store",
-		"./test/archive", "./test/chart", "./test/docs", "./test/lint", "./test/newcode", "./test/onnode", "./test/prometheus", "./test/promises",
-		"./test/run", "./test/s3",
+		"./test/archive", "./test/chart", "./test/deadcode", "./test/docs", "./test/lint", "./test/newcode", "./test/onnode",
+		"./test/prometheus", "./test/promises", "./test/run", "./test/s3",
 	}
 }
 
