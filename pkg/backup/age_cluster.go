@@ -12,8 +12,8 @@ const clusterStanza = "kubectl-etcd-cluster"
 
 var clusterLine = regexp.MustCompile(`(?m)^-> ` + clusterStanza + ` ([0-9a-f-]{36})$`)
 
-// WithCluster returns a recipient that also writes the UID of a cluster's namespace kube-system into the header, unencrypted.
-func WithCluster(r age.Recipient, uid string) age.Recipient { return clusterNamer{r, uid} }
+// withCluster returns a recipient that also writes the UID of a cluster's namespace kube-system into the header, unencrypted.
+func withCluster(r age.Recipient, uid string) age.Recipient { return clusterNamer{r, uid} }
 
 type clusterNamer struct {
 	age.Recipient
@@ -26,7 +26,7 @@ func (n clusterNamer) WrapWithLabels(key []byte) ([]*age.Stanza, []string, error
 	return append(stanzas, &age.Stanza{Type: clusterStanza, Args: []string{n.uid}}), labels, err
 }
 
-// ClusterOfAgeFile returns the UID that [WithCluster] has written into a file, or "".
+// ClusterOfAgeFile returns the UID that [withCluster] has written into a file, or "".
 func ClusterOfAgeFile(file io.ReaderAt) string {
 	header, _ := age.ExtractHeader(io.NewSectionReader(file, 0, 1<<20)) // a plain file has none
 	if found := clusterLine.FindSubmatch(header); found != nil {

@@ -34,16 +34,16 @@ const timeLayout = "20060102T150405Z"
 
 var namePattern = regexp.MustCompile(`^(etcd-.*)-(\d{8}T\d{6}Z)(?:-([0-9a-f]{8})-r(\d+)|-[0-9a-f]{8}-r\d+-doubtful)?\.db(?:\.age)?$`)
 
-// MarkSeries returns the part of a name that follows the time. An etcd that was emptied, or restored with new IDs, gets another
+// markSeries returns the part of a name that follows the time. An etcd that was emptied, or restored with new IDs, gets another
 // hash, so its backups don't replace the earlier ones.
-func MarkSeries(id Identity) string {
+func markSeries(id Identity) string {
 	sum := sha256.Sum256(fmt.Append(nil, id.ClusterID, "/", cmp.Or(id.KubeSystemUID, id.Fingerprint)))
 	return fmt.Sprintf("-%x-r%d", sum[:4], id.Revision)
 }
 
-// SetAside renames a file with a [MarkSeries] that may lack data, and returns its new path. No rule counts it then, so it can't
+// setAside renames a file with a [markSeries] that may lack data, and returns its new path. No rule counts it then, so it can't
 // take the place of a good one later.
-func SetAside(path string) (string, error) {
+func setAside(path string) (string, error) {
 	dir, name := filepath.Split(path)
 	end := strings.LastIndex(name, ".db")
 	aside := dir + name[:end] + "-doubtful" + name[end:]
@@ -76,8 +76,8 @@ func seriesCompare(a, b file) int {
 	return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Time.Compare(b.Time), strings.Compare(a.name, b.name))
 }
 
-// PrunedSeries says what [PruneSeries] has done.
-type PrunedSeries struct {
+// prunedSeries says what [pruneSeries] has done.
+type prunedSeries struct {
 	Deleted []string // names, the oldest first
 	Bytes   int64    // of Deleted
 	// Later are of the same cluster, and have a later revision or time than the new file. Others have the same etcd in
@@ -85,9 +85,9 @@ type PrunedSeries struct {
 	Later, Others []string
 }
 
-// PruneSeries applies the rules to the folder of a file that was just written and verified, and whose name has a [MarkSeries]. That
+// pruneSeries applies the rules to the folder of a file that was just written and verified, and whose name has a [markSeries]. That
 // file stays. The result is valid even with an error.
-func PruneSeries(path string, rules store.Keep) (r PrunedSeries, err error) {
+func pruneSeries(path string, rules store.Keep) (r prunedSeries, err error) {
 	dir := filepath.Dir(path)
 	info, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) { // a later job has applied the rules

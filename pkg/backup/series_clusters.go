@@ -9,9 +9,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-// ClusterUIDs returns the UIDs of the namespaces kube-system in a plain snapshot file, or the one in the header of an encrypted
+// clusterUIDs returns the UIDs of the namespaces kube-system in a plain snapshot file, or the one in the header of an encrypted
 // file. It leaves out an encrypted namespace.
-func ClusterUIDs(ctx context.Context, path string) (uids []string, err error) {
+func clusterUIDs(ctx context.Context, path string) (uids []string, err error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 )
 
-// Siblings returns the paths of the files that [PruneSeries] would count together with a new one at path, now or later.
-func Siblings(path string) (paths []string) {
+// siblings returns the paths of the files that [pruneSeries] would count together with a new one at path, now or later.
+func siblings(path string) (paths []string) {
 	own := namePattern.FindStringSubmatch(filepath.Base(path))
 	if own == nil || own[3] == "" {
 		return nil

@@ -1,4 +1,4 @@
-package backup_test
+package backup
 
 import (
 	"fmt"
@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -19,7 +18,7 @@ const day = 24 * time.Hour
 var start = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 func nameOf(uid string, revision int, at time.Time) string {
-	return "etcd-main-" + at.Format("20060102T150405Z") + backup.MarkSeries(backup.Identity{ClusterID: 1, KubeSystemUID: uid, Revision: int64(revision)}) + ".db"
+	return "etcd-main-" + at.Format("20060102T150405Z") + markSeries(Identity{ClusterID: 1, KubeSystemUID: uid, Revision: int64(revision)}) + ".db"
 }
 
 // write creates a file of 10 bytes, and returns its path.
@@ -35,9 +34,9 @@ func write(t *testing.T, dir, name string, at time.Time) string {
 	return path
 }
 
-func prune(t *testing.T, path string, rules store.Keep) backup.PrunedSeries {
+func prune(t *testing.T, path string, rules store.Keep) prunedSeries {
 	t.Helper()
-	result, err := backup.PruneSeries(path, rules)
+	result, err := pruneSeries(path, rules)
 	if err != nil {
 		t.Error(err)
 	}
@@ -97,7 +96,7 @@ func TestOnlyItsOwnFilesAreDeleted(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := prune(t, write(t, dir, nameOf("a", 10, now), now), store.Keep{Last: 1})
-	if want := (backup.PrunedSeries{Deleted: goes, Bytes: 20, Later: later, Others: others}); fmt.Sprint(got) != fmt.Sprint(want) {
+	if want := (prunedSeries{Deleted: goes, Bytes: 20, Later: later, Others: others}); fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("got  %v\nwant %v", got, want)
 	}
 	for _, name := range append(stays, link) {

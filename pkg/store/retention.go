@@ -348,3 +348,27 @@ func (r *retention) size() (size int64) {
 	}
 	return size
 }
+
+// LeftAlone describes the objects that are ignored, with one line for each reason.
+func (p *Pruning) LeftAlone() (lines []string) {
+	var reasons []string
+	names := map[string][]string{}
+	for _, i := range p.Ignored {
+		if names[i.Reason] == nil {
+			reasons = append(reasons, i.Reason)
+		}
+		names[i.Reason] = append(names[i.Reason], i.Name)
+	}
+	for _, reason := range reasons {
+		lines = append(lines, fmt.Sprintf("%s in timeline %s: %s", FirstOf(names[reason]), p.Timeline, reason))
+	}
+	return lines
+}
+
+// FirstOf returns the first of one or more names, and how many more there are.
+func FirstOf(names []string) string {
+	if len(names) == 1 {
+		return names[0]
+	}
+	return fmt.Sprintf("%s and %d more", names[0], len(names)-1)
+}

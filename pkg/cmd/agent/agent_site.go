@@ -14,7 +14,7 @@ import (
 	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
-	backupcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
@@ -101,7 +101,7 @@ func (o *agentOptions) nameAgent(flags *pflag.FlagSet, etcdName string, pods []c
 		return nil
 	}
 	if etcdName != "main" {
-		o.name += "-" + backupcmd.SafeName(etcdName)
+		o.name += "-" + backup.SafeName(etcdName)
 	}
 	var found [][2]string
 	for _, pod := range pods {

@@ -187,7 +187,7 @@ func TestKeepApplyOfASigningWriter(t *testing.T) {
 		left = append(left, b.Info.Last)
 	}
 	p := &store.Pruning{Timeline: "t", Ignored: []store.Ignored{{Name: "a", Reason: "x"}, {Name: "b", Reason: "y"}, {Name: "c", Reason: "x"}}}
-	if lines := strings.Join(leftAlone(p), "; "); lines != "a and 1 more in timeline t: x; b in timeline t: y" {
+	if lines := strings.Join(p.LeftAlone(), "; "); lines != "a and 1 more in timeline t: x; b in timeline t: y" {
 		t.Errorf("left alone: %s", lines)
 	}
 	if !slices.Equal(left, []segment.Revision{1, 4, 5}) || told != 2 {

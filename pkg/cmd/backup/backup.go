@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,7 +22,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const backupExample = `  # Write a snapshot into this folder, named etcd-<cluster>-<UTC time>.db
@@ -78,8 +75,6 @@ node's keys and manifests. The agent stores them; otherwise the report shows how
 
 // Options are the options of "kubectl etcd backup".
 type Options struct {
-	doubt warning.Warning // about the member that is read
-
 	cli.Target
 	file         string
 	from         string
@@ -188,25 +183,7 @@ func (o *Options) run(ctx context.Context) (err error) {
 	if o.toArchive() {
 		return o.runArchive(ctx, c, sources)
 	}
-	if err := o.checkOverwrite(ctx, c, sources); err != nil {
-		return err
-	}
-	result, err := o.save(ctx, c, sources)
-	if _, twins := errors.AsType[*etcd.TwinsError](err); twins && c.Node != nil && !c.Node.Remote && c.Members[0].Err == nil {
-		o.doubt = warning.Shortfall("%s; this backup has only the data of this node", err)
-		o.from = c.Members[0].Name
-		result, err = o.save(ctx, c, sources)
-	}
-	if err != nil {
-		return explainBackup(ctx, c, err)
-	}
-	warnings, err := o.finishPruning(result.Pruned)
-	result.Warnings, result.Lacks = slices.Concat(result.Warnings, warnings), o.filesToSave(ctx, c, result.Member)
-	next := o.NextAfterBackup(c, result.Path)
-	if result.Encrypted {
-		next.Args = append(next.Args, "--identity", "FILE")
-	}
-	return errors.Join(o.print(result, next), err)
+	return o.runFile(ctx, c, sources)
 }
 
 // explainBackup returns the missing permission if that is why no member provided a snapshot. A full disk is
@@ -266,97 +243,9 @@ func unreached(c *connect.Cluster) (failures []backup.Failure) {
 	return failures
 }
 
-// save takes the snapshot, and then deletes the files that no rule keeps.
-func (o *Options) save(ctx context.Context, c *connect.Cluster, sources []etcd.Source) (saved, error) {
-	var id backup.Identity
-	var unknown error
-	var mark string
-	if o.file == "" && !o.Keep.Rules.IsZero() {
-		id, unknown = backup.Identify(ctx, o.chosen(sources), "")
-		if unknown == nil {
-			mark = backup.MarkSeries(id)
-		}
-	}
-	report, err := o.write(ctx, c, sources, mark)
-	if err != nil {
-		return saved{}, err
-	}
-	return saved{Report: report, Encrypted: o.Writer.Encrypts(), Pruned: o.pruneFiles(report, id, unknown)}, nil
-}
-
-// chosen returns the members that the snapshot may come from.
-func (o *Options) chosen(sources []etcd.Source) []etcd.Source {
-	return slices.DeleteFunc(slices.Clone(sources), func(s etcd.Source) bool { return o.from != "" && s.Name != o.from })
-}
-
-// write takes the snapshot. mark goes into the default name.
-func (o *Options) write(ctx context.Context, c *connect.Cluster, sources []etcd.Source, mark string) (*backup.Report, error) {
-	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "snapshot")
-	defer progress.Done()
-	options := o.engineOptions(c, progress)
-	if o.toStdout() {
-		return backup.WriteTo(ctx, sources, o.Out, options)
-	}
-	if o.file != "" {
-		options.Recipients = o.recipientsOfFile(ctx, sources)
-	}
-	for try := 1; ; try++ {
-		report, err := o.writeFile(ctx, c, sources, options, mark)
-		if o.file != "" || !errors.Is(err, fs.ErrExist) || try == mostJobs {
-			return report, err
-		}
-		progress.Say("another job has taken that name, so this snapshot gets a later one")
-		if err := deadline.Sleep(ctx, time.Second); err != nil {
-			return nil, err
-		}
-	}
-}
-
-// mostJobs is how many jobs may begin in the same second and folder, as those of several nodes on one share do.
-const mostJobs = 9
-
-func (o *Options) writeFile(ctx context.Context, c *connect.Cluster, sources []etcd.Source, options backup.Options, mark string) (*backup.Report, error) {
-	options.Path = cmp.Or(o.file, defaultBackupName(c.Name, o.Now(), mark))
-	if o.file == "" && o.Writer.Encrypts() {
-		options.Path += ".age"
-	}
-	if err := o.admitToSeries(options.Path); err != nil {
-		return nil, err
-	}
-	path, err := filepath.Abs(options.Path)
-	if err != nil {
-		return nil, fmt.Errorf("resolve %s: %w", options.Path, err)
-	}
-	o.Noticef("saving a snapshot of %s to %s", c.Name, path)
-	return backup.SaveFile(ctx, sources, options)
-}
-
-// engineOptions returns the options for a snapshot file, except for its path.
-func (o *Options) engineOptions(c *connect.Cluster, progress *render.Progress) backup.Options {
-	options := o.snapshotOptions(c)
-	options.Overwrite, options.Recipients, options.Rate = o.overwrite, o.Writer.Recipients, o.RateBytes
-	options.OnEvent = func(e backup.Event) { showBackupEvent(progress, e) }
-	return options
-}
-
 // snapshotOptions returns the options for reading a snapshot, whatever it is written to.
 func (o *Options) snapshotOptions(c *connect.Cluster) backup.Options {
-	return backup.Options{From: o.from, Doubt: o.doubt, Unreached: unreached(c), AbortAtQuota: o.QuotaShare, Timeout: o.Timeout}
-}
-
-// defaultBackupName returns a file name without colons, which Windows does not allow.
-func defaultBackupName(cluster string, now time.Time, mark string) string {
-	return fmt.Sprintf("etcd-%s-%s%s.db", SafeName(cluster), now.UTC().Format("20060102T150405Z"), mark)
-}
-
-// SafeName replaces the characters that a file name or an object key may not contain.
-func SafeName(text string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '_' {
-			return r
-		}
-		return '-'
-	}, text)
+	return backup.Options{From: o.from, Unreached: unreached(c), AbortAtQuota: o.QuotaShare, Timeout: o.Timeout}
 }
 
 func showBackupEvent(progress *render.Progress, e backup.Event) {
@@ -373,9 +262,9 @@ func showBackupEvent(progress *render.Progress, e backup.Event) {
 // saved is the result of a backup into a file.
 type saved struct {
 	*backup.Report
-	Encrypted bool         `json:"encrypted,omitempty"`
-	Pruned    *pruned      `json:"pruned,omitempty"`
-	Lacks     *filesToSave `json:"lacksNodeFiles,omitempty"`
+	Encrypted bool           `json:"encrypted,omitempty"`
+	Pruned    *backup.Pruned `json:"pruned,omitempty"`
+	Lacks     *filesToSave   `json:"lacksNodeFiles,omitempty"`
 }
 
 // print shows the report, on stderr if the snapshot goes to stdout.

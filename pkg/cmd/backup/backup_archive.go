@@ -143,8 +143,7 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 			progress.Say(warning.AdvisoryLine("%s", n.Warning))
 		}
 	}
-	deleted := o.pruneAfterBase(&options)
-	notice, err := backup.TakeBase(ctx, options)
+	notice, deleted, err := backup.TakeBaseAndPrune(ctx, options, o.Keep.Rules)
 	if err != nil {
 		return explainBackup(ctx, c, err)
 	}
@@ -159,8 +158,8 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 // savedBase is the result of one backup into an archive.
 type savedBase struct {
 	*backup.BaseNotice
-	Pruned *pruned      `json:"pruned,omitempty"`
-	Lacks  *filesToSave `json:"lacksNodeFiles,omitempty"`
+	Pruned *backup.Pruned `json:"pruned,omitempty"`
+	Lacks  *filesToSave   `json:"lacksNodeFiles,omitempty"`
 }
 
 // CreateArchive opens the archive to write to, and returns the options for the backup, without the members. The caller
@@ -271,7 +270,7 @@ func kubeClusterName(s *cli.Session) string {
 }
 
 func archiveFolder(cluster, uid string) string {
-	safe := cmp.Or(strings.Trim(SafeName(cluster), "-._"), "cluster")
+	safe := cmp.Or(strings.Trim(backup.SafeName(cluster), "-._"), "cluster")
 	return safe[:min(len(safe), 100)] + "-" + uid[:min(len(uid), 8)]
 }
 
@@ -283,7 +282,7 @@ func (o *Options) viewBase(s *render.Screen, a *store.Archive, b savedBase) {
 	cli.ViewFact(s, "member", "%s, etcd %s", b.Info.Member, cli.Dash(b.Info.ServerVersion))
 	cli.ViewFact(s, "timeline", "%s", b.Timeline)
 	cli.ViewFact(s, "took", "%s", render.Duration(b.Info.Finished.Sub(b.Info.Started)))
-	b.Pruned.view(s)
+	viewPruned(s, b.Pruned)
 	b.Lacks.view(s)
 	s.Line()
 	s.Line(render.Cell{Text: "next: "}, render.Cell{Text: cli.SeeBackups.With(o.HintFlags), Tone: render.Strong})

@@ -1,14 +1,20 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
 // completeFile checks the flags for a snapshot file.
@@ -38,11 +44,62 @@ func (o *Options) completeFile() (err error) {
 	return err
 }
 
-// admitToSeries checks a plain file again, once its name shows which files the rules will delete because of it.
-func (o *Options) admitToSeries(path string) error {
-	if o.file != "" || o.Writer.Encrypts() {
-		return nil
+// runFile writes a snapshot to a file, or to standard output.
+func (o *Options) runFile(ctx context.Context, c *connect.Cluster, sources []etcd.Source) error {
+	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "snapshot")
+	report, pruned, err := o.fileJob(c, sources, progress).Run(ctx)
+	progress.Done()
+	if refusal, ok := errors.AsType[*backup.OverwriteError](err); ok {
+		elsewhere := rerun.Set("--file", rerun.File).Without("--overwrite", o.file)
+		if refusal.Unknown {
+			return cli.WithHint(err, "write to another file: %s", elsewhere)
+		}
+		return cli.WithHint(err, "restore etcd first; or write to another file: %s", elsewhere)
 	}
-	_, err := o.AdmitFile(o.ArchiveFlags, cli.SecretFile{Replaces: backup.Siblings(path)})
-	return err
+	if err != nil {
+		return explainBackup(ctx, c, err)
+	}
+	warnings, err := o.finishPruning(pruned)
+	report.Warnings = slices.Concat(report.Warnings, warnings)
+	result := saved{Report: report, Encrypted: o.Writer.Encrypts(), Pruned: pruned, Lacks: o.filesToSave(ctx, c, report.Member)}
+	next := o.NextAfterBackup(c, result.Path)
+	if result.Encrypted {
+		next.Args = append(next.Args, "--identity", "FILE")
+	}
+	return errors.Join(o.print(result, next), err)
+}
+
+// fileJob returns the job that the flags describe.
+func (o *Options) fileJob(c *connect.Cluster, sources []etcd.Source, progress *render.Progress) backup.FileJob {
+	job := backup.FileJob{
+		Options: o.snapshotOptions(c), Sources: sources, Etcd: c.Name, Keep: o.Keep.Rules, ClusterUID: o.uid, Now: o.Now,
+		Begin:  func(path string, replaces []string) error { return o.beginFile(c.Name, path, replaces) },
+		Notice: func(text string) { o.Noticef("note: %s", text) },
+	}
+	job.Overwrite, job.Recipients, job.Rate = o.overwrite, o.Writer.Recipients, o.RateBytes
+	job.OnEvent = func(e backup.Event) { showBackupEvent(progress, e) }
+	if o.toStdout() {
+		job.Out = o.Out
+	} else {
+		job.Path = o.file
+	}
+	if c.Node != nil && !c.Node.Remote && c.Members[0].Err == nil {
+		job.OwnMember = c.Members[0].Name
+	}
+	return job
+}
+
+// beginFile announces a file. It checks a plain one again, once its name shows which files the rules will delete because of it.
+func (o *Options) beginFile(etcdName, path string, replaces []string) error {
+	if o.file == "" && !o.Writer.Encrypts() {
+		if _, err := o.AdmitFile(o.ArchiveFlags, cli.SecretFile{Replaces: replaces}); err != nil {
+			return err
+		}
+	}
+	absolute, err := filepath.Abs(path)
+	if err != nil {
+		return fmt.Errorf("resolve %s: %w", path, err)
+	}
+	o.Noticef("saving a snapshot of %s to %s", etcdName, absolute)
+	return nil
 }

@@ -22,19 +22,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-func TestDefaultBackupName(t *testing.T) {
-	for cluster, want := range map[string]string{
-		"main":           "etcd-main-20260102T120000Z.db",
-		"10.0.0.1:2379":  "etcd-10.0.0.1-2379-20260102T120000Z.db",
-		`a/b\c*?"<>|`:    "etcd-a-b-c-------20260102T120000Z.db",
-		"[fd00::1]:2379": "etcd--fd00--1--2379-20260102T120000Z.db",
-	} {
-		if got := defaultBackupName(cluster, clitest.Noon, ""); got != want {
-			t.Errorf("%s: got %s, want %s", cluster, got, want)
-		}
-	}
-}
-
 func TestBackupSources(t *testing.T) {
 	down := errors.New("gone")
 	c := &connect.Cluster{Members: []*connect.Member{{Source: etcd.Source{Name: "a", Err: down}}, {Source: etcd.Source{Name: "b", Quota: 5, Client: &etcd.Client{}}}}}
@@ -54,7 +41,7 @@ func TestBackupFlags(t *testing.T) {
 	o.Timeout = 7 * time.Second
 	down := backup.Failure{Member: "b", Err: errors.New("no relay")}
 	c := &connect.Cluster{Members: []*connect.Member{{Source: etcd.Source{Name: "a"}}, {Source: etcd.Source{Name: "b", Err: down.Err}}}}
-	got := o.engineOptions(c, render.NewProgress(&bytes.Buffer{}, render.Terminal{}, ""))
+	got := o.fileJob(c, nil, render.NewProgress(&bytes.Buffer{}, render.Terminal{}, ""))
 	if got.From != "a" || !got.Overwrite || got.AbortAtQuota != 0.8 || got.Timeout != 7*time.Second {
 		t.Errorf("got %+v", got)
 	}
@@ -157,27 +144,5 @@ func TestBackupView(t *testing.T) {
 	clitest.Golden(t, "backup.txt", out.String())
 	if want := `kubectl etcd restore --from-file '/srv/it'\''s/snap 1.db' --out-dir restored`; !strings.Contains(out.String(), want) {
 		t.Errorf("%s is missing in %s", want, out.String())
-	}
-}
-
-// With a kubeconfig, the API server shows the UID where etcd can't.
-func TestClusterUIDFromTheAPIServer(t *testing.T) {
-	o := &Options{archiving: archiving{uid: "own"}}
-	for _, test := range []struct {
-		fromAPI        string
-		id             backup.Identity
-		isMain, passes bool
-	}{
-		{"own", backup.Identity{Fingerprint: "encrypted"}, true, true},
-		{"own", backup.Identity{}, false, true},
-		{"other", backup.Identity{}, false, false},
-		{"", backup.Identity{}, false, false},
-		{"", backup.Identity{}, true, false},
-		{"own", backup.Identity{KubeSystemUID: "other"}, true, false},
-		{"own", backup.Identity{NoNamespace: true}, true, false},
-	} {
-		if err := o.otherCluster(test.fromAPI, test.id, test.isMain); (err == nil) != test.passes {
-			t.Errorf("%+v: %v", test, err)
-		}
 	}
 }

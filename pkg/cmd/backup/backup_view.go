@@ -41,7 +41,7 @@ func viewBackup(s *render.Screen, r saved, next command.Command) {
 	if r.Tries > 1 {
 		cli.ViewFact(s, "tries", "%d", r.Tries)
 	}
-	r.Pruned.view(s)
+	viewPruned(s, r.Pruned)
 	r.Lacks.view(s)
 	if r.Path != "" {
 		s.Line()

@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 	"time"
 
@@ -99,24 +98,4 @@ func withSignedHint(err error) error {
 // apply deletes old backups without asking, after a full backup.
 func (f *keepFlags) apply(ctx context.Context, a *store.Archive, now time.Time, done func(*store.Pruning)) error {
 	return withSignedHint(f.pruner.Prune(ctx, a, f.Rules, now, done))
-}
-
-// leftAlone returns the objects that are left alone, one line for each reason.
-func leftAlone(p *store.Pruning) (lines []string) {
-	var reasons []string
-	names := map[string][]string{}
-	for _, i := range p.Ignored {
-		if names[i.Reason] == nil {
-			reasons = append(reasons, i.Reason)
-		}
-		names[i.Reason] = append(names[i.Reason], i.Name)
-	}
-	for _, reason := range reasons {
-		text := names[reason][0]
-		if more := len(names[reason]) - 1; more > 0 {
-			text += fmt.Sprintf(" and %d more", more)
-		}
-		lines = append(lines, fmt.Sprintf("%s in timeline %s: %s", text, p.Timeline, reason))
-	}
-	return lines
 }

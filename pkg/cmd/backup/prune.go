@@ -128,7 +128,7 @@ func viewPruning(s *render.Screen, plan store.PruningPlan) {
 			cli.ViewFact(s, "goes", "the whole timeline")
 		}
 		cli.ViewWarnings(s, p.Warnings)
-		for _, line := range leftAlone(p) {
+		for _, line := range p.LeftAlone() {
 			s.Say(2, s.State("left alone", render.Warn), render.Cell{Text: ": " + line})
 		}
 		for _, b := range p.Kept {
