@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
@@ -158,13 +159,13 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 	}
 	whole := o.outcomeOf(pace, o.now())
 	if damage != nil || slices.ContainsFunc(list, history.isDamaged) {
-		whole.Verdict = verdictDamaged
+		whole.Verdict = verify.Damaged
 	}
 	nodes, err := readNodes(ctx, a.Archive)
 	if err != nil {
 		o.Warn(warning.Shortfall("it is not known whether the archive has node files: %v", err))
-		if whole.Verdict == verdictOK {
-			whole.Verdict = verdictFailed
+		if whole.Verdict == verify.OK {
+			whole.Verdict = verify.Failed
 		}
 	}
 	for i := range list {
@@ -186,7 +187,7 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 		viewNodes(s, nodes)
 		viewFreshness(s, whole, o.HintFlags, spec.Archive.Found())
 	})
-	return cmp.Or(errors.Join(err, damage), whole.Verdict.exit())
+	return cmp.Or(errors.Join(err, damage), exitFor(whole.Verdict))
 }
 
 // readContents lists each of the timelines.

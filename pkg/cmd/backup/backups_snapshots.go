@@ -101,7 +101,7 @@ func (o *backupsOptions) printSnapshots(set source.NativeSet, way []string) erro
 		s.Line(render.Cell{Text: "a name works wherever a snapshot file does: "}, render.Cell{Text: command.New(command.Nothing, readOwn...).String(), Tone: render.Strong})
 		viewFreshness(s, whole, o.HintFlags, false)
 	})
-	return cmp.Or(err, whole.Verdict.exit())
+	return cmp.Or(err, exitFor(whole.Verdict))
 }
 
 // ownSnapshot is a snapshot of k3s or RKE2, with the outcome for all of them.
@@ -136,5 +136,5 @@ func (o *backupsOptions) printFiles(folder *source.SnapshotsError) error {
 		s.Line(render.Cell{Text: "they were not read; check the newest: "}, render.Cell{Text: verify.String(), Tone: render.Strong})
 		viewFreshness(s, whole, o.HintFlags, false)
 	})
-	return cmp.Or(err, whole.Verdict.exit())
+	return cmp.Or(err, exitFor(whole.Verdict))
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
@@ -16,24 +17,14 @@ import (
 const lateHelp = `The exit code is 3 if the backup is late by its own interval, and 5 if it
 is damaged. For an archive that you no longer write to, add --late-after never.`
 
-// verdict is the worst that backups or verify has found. It is in their JSON, and decides their exit code. It may also be
-// a [store.Timeliness].
-type verdict string
-
-const (
-	verdictOK                = verdict(store.BackupOnTime)
-	verdictNoRebuild verdict = "noRebuild"
-	verdictDamaged   verdict = "damaged"
-	verdictFailed    verdict = "failed" // something could not be checked
-)
-
-func (v verdict) exit() error {
+// exitFor returns the exit of backups or verify.
+func exitFor(v verify.Verdict) error {
 	switch v {
-	case verdictOK:
+	case verify.OK:
 		return nil
-	case verdictDamaged:
+	case verify.Damaged:
 		return cli.ExitWith(cli.ExitDamaged)
-	case verdictFailed:
+	case verify.Failed:
 		return cli.ExitWith(cli.ExitError)
 	}
 	return cli.ExitWith(cli.ExitFindings)
@@ -41,8 +32,8 @@ func (v verdict) exit() error {
 
 // outcome is the result for a whole archive or folder. Freshness says only whether it is late, also if it is damaged.
 type outcome struct {
-	Verdict   verdict   `json:"verdict"`
-	Freshness freshness `json:"freshness,omitzero"`
+	Verdict   verify.Verdict `json:"verdict"`
+	Freshness freshness      `json:"freshness,omitzero"`
 }
 
 // freshness is zero if it was not judged.
@@ -79,9 +70,9 @@ func (f *lateFlag) parseLate() error {
 func (f *lateFlag) outcomeOf(b store.Backup, now time.Time) outcome {
 	v := f.limits.Judge(b, now)
 	if f.lateAfter == never && v.State != store.BackupMissing {
-		return outcome{Verdict: verdictOK}
+		return outcome{Verdict: verify.OK}
 	}
-	return outcome{Verdict: verdict(v.State), Freshness: freshness{v}}
+	return outcome{Verdict: verify.Verdict(v.State), Freshness: freshness{v}}
 }
 
 // viewFreshness ends a view if the backup is not on time. ofAgent means that an agent writes it, or did.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
@@ -17,11 +18,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const verifyExample = `  # Read, decrypt and check the whole archive of the agent
@@ -69,7 +67,7 @@ type verification struct {
 	*source.Verification
 	outcome // the archive's, so the same for all timelines
 	// Rebuild is about the whole archive, and the same for all timelines. An etcd for events has none.
-	Rebuild *rebuildCheck `json:"rebuild,omitempty"`
+	Rebuild *verify.Rebuild `json:"rebuild,omitempty"`
 }
 
 // NewVerifyCommand builds "kubectl etcd verify".
@@ -119,16 +117,20 @@ func (o *verifyOptions) complete(args []string) error {
 
 func (o *verifyOptions) run(ctx context.Context) error {
 	given, err := o.givenFiles()
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case o.file != "":
-		return o.runSnapshot(ctx, given)
 	}
-	return o.runArchive(ctx, given)
+	options := verify.Options{
+		Deep: o.deep, ScratchDir: o.scratch, NodeFiles: given,
+		Now: o.now, Log: o.Log, Warn: o.Warn, Notice: func(text string) { o.Noticef("note: %s", text) },
+	}
+	if o.file != "" {
+		return o.runSnapshot(ctx, options)
+	}
+	return o.runArchive(ctx, options)
 }
 
-func (o *verifyOptions) runArchive(ctx context.Context, given []rebuild.Candidate) (err error) {
+func (o *verifyOptions) runArchive(ctx context.Context, options verify.Options) (err error) {
 	spec := o.SourceSpec(o.ArchiveFlags, o.etcd)
 	if err := o.FindArchive(ctx, &spec); err != nil {
 		return err
@@ -150,89 +152,53 @@ func (o *verifyOptions) runArchive(ctx context.Context, given []rebuild.Candidat
 	if err != nil {
 		return err
 	}
-	whole := outcome{Verdict: verdictOK}
+	whole := outcome{Verdict: verify.OK}
 	if spec.Archive.Timeline == "" { // an old timeline has ended, and is not late
 		whole = o.outcomeOf(pace, o.now()) // now, because the reading may take hours
 	}
-	var list []*source.Verification
-	for _, c := range all {
-		v, err := o.verify(ctx, a.Archive, c, len(spec.Archive.Identities) > 0)
-		if err != nil {
-			return err
-		}
-		list = append(list, v)
+	found, err := verify.Archive(ctx, a, spec, all, options)
+	if errors.As(err, new(verify.SealedError)) {
+		return cli.RunThis(cli.Usagef("--deep needs the private key: add --identity FILE"), rerun.Set("--identity", rerun.File))
 	}
-	hasBase := slices.ContainsFunc(list, func(v *source.Verification) bool { return v.Bases > 0 })
-	var rebuild *rebuildCheck
-	if hasBase {
-		if rebuild, err = o.checkArchive(ctx, a, spec, given); err != nil {
-			return err
-		}
-	}
-	if rebuild != nil && rebuild.Possible && slices.ContainsFunc(list, func(v *source.Verification) bool { return len(v.Faults) > 0 }) {
-		rebuild.Fit.Caveats = append(rebuild.Fit.Caveats, "the archive is damaged, or a key for it is missing; the files fit the newest data that could be read, which may not be restorable")
-	}
-	switch {
-	case damage != nil || slices.ContainsFunc(list, isFaulty):
-		whole.Verdict = verdictDamaged
-	case !hasBase:
-		whole.Verdict = verdictFailed
-	case rebuild.verdict() != verdictOK:
-		whole.Verdict = rebuild.verdict()
-	}
-	var items []verification
-	for _, v := range list {
-		items = append(items, verification{v, whole, rebuild})
-	}
-	result := cli.ListOf("ArchiveVerification", items, func(v verification) string { return string(v.Timeline) })
-	err = o.Print(result, func(s *render.Screen) {
-		cli.ViewEach(s, items, nil, viewVerification)
-		o.viewRebuild(s, rebuild)
-		if hasBase {
-			viewFreshness(s, whole, o.HintFlags, spec.Archive.Found())
-		}
-	})
-	if slices.ContainsFunc(list, func(v *source.Verification) bool { return badIndexes(v) > 0 }) {
-		reindex := slices.Concat([]string{"index", "--repair"}, cli.ArchiveArgs(spec.Archive), etcdArgs(o.etcd))
-		o.Noticef("%s", command.Textf("hint: add correct indexes, which replaces and deletes nothing: %s", command.New(command.Nothing, reindex...)).With(o.HintFlags))
-	}
-	if err := errors.Join(err, damage); err != nil {
+	if err != nil {
 		return err
 	}
-	if whole.Verdict == verdictFailed && !hasBase {
-		return cli.WithHint(fmt.Errorf("nothing was verified, because no full backup was found in %s: %w", path.Join(a.ID().String(), o.Timeline), store.ErrNoBase),
-			"see what the archive contains: %s", cli.SeeBackups)
+	if damage != nil {
+		whole.Verdict = verify.Damaged
+	} else if found.Verdict != verify.OK {
+		whole.Verdict = found.Verdict
 	}
-	if whole.Verdict == verdictFailed {
-		return fmt.Errorf("read the newest data: %w", rebuild.unread)
+	if err := errors.Join(o.printArchive(found, whole, spec.Archive), damage); err != nil {
+		return err
 	}
-	return whole.Verdict.exit()
+	if whole.Verdict == verify.Failed && !found.HasBase {
+		err := fmt.Errorf("nothing was verified, because no full backup was found in %s: %w", path.Join(a.ID().String(), o.Timeline), store.ErrNoBase)
+		return cli.WithHint(err, "see what the archive contains: %s", cli.SeeBackups)
+	}
+	if whole.Verdict == verify.Failed {
+		return fmt.Errorf("read the newest data: %w", found.Rebuild.Unread)
+	}
+	return exitFor(whole.Verdict)
 }
 
-func (o *verifyOptions) verify(ctx context.Context, a *store.Archive, c *store.Contents, hasKey bool) (*source.Verification, error) {
-	t, sealed := c.Timeline, !hasKey && encrypted(c)
-	if sealed && o.deep {
-		return nil, cli.RunThis(cli.Usagef("--deep needs the private key: add --identity FILE"), rerun.Set("--identity", rerun.File))
+func (o *verifyOptions) printArchive(found verify.Result, whole outcome, archive source.Archive) error {
+	var items []verification
+	for _, t := range found.Timelines {
+		items = append(items, verification{t.Verification, whole, found.Rebuild})
 	}
-	v, err := source.Verify(ctx, a, c, restore.VerifyOptions{
-		Sealed: sealed, Deep: o.deep, ScratchDir: o.scratch, OnStep: func(step string) { o.Log.Info(step) },
+	result := cli.ListOf("ArchiveVerification", items, func(v verification) string { return string(v.Timeline) })
+	err := o.Print(result, func(s *render.Screen) {
+		cli.ViewEach(s, items, nil, viewVerification)
+		o.viewRebuild(s, found.Rebuild)
+		if found.HasBase {
+			viewFreshness(s, whole, o.HintFlags, archive.Found())
+		}
 	})
-	if err != nil {
-		return nil, err
+	if slices.ContainsFunc(found.Timelines, verify.Timeline.NeedsIndex) {
+		reindex := command.New(command.Nothing, slices.Concat([]string{"index", "--repair"}, cli.ArchiveArgs(archive), etcdArgs(o.etcd))...)
+		o.Noticef("%s", command.Textf("hint: add correct indexes, which replaces and deletes nothing: %s", reindex).With(o.HintFlags))
 	}
-	for _, name := range c.Uncommitted {
-		o.Warn(warning.Advisory("%s in timeline %s can't be restored: it is being written, was interrupted, or has lost its .info; see what can be restored: %s",
-			name, t.ID, cli.SeeBackups))
-	}
-	if v.Bases == 0 && len(v.Faults) == 0 || lacksKey(v) {
-		return v, nil // a record would make it look verified, or damaged
-	}
-	last, _ := c.Latest()
-	note := store.Verified{At: o.now().UTC(), Opened: v.Opened, Deep: isCompared(v), Last: last, Faults: len(v.Faults)}
-	if err := a.NoteVerified(ctx, t.ID, note); err != nil {
-		o.Noticef("note: the result could not be recorded in the archive; nothing to do: %v", err)
-	}
-	return v, nil
+	return err
 }
 
 func etcdArgs(name string) []string {
@@ -242,35 +208,8 @@ func etcdArgs(name string) []string {
 	return []string{"--etcd", name}
 }
 
-// badIndexes counts the indexes that need a repair. With the wrong key, that is not known.
-func badIndexes(v *source.Verification) (n int) {
-	for _, p := range v.BadIndexes {
-		if !p.Harmless && !lacksKey(v) {
-			n++
-		}
-	}
-	return n
-}
-
-// lacksKey reports whether another private key may be all that is missing.
-func lacksKey(v *source.Verification) bool { return v.OtherKey > 0 && v.OtherKey == len(v.Faults) }
-
-// encrypted reports whether any object is encrypted.
-func encrypted(c *store.Contents) bool {
-	return slices.ContainsFunc(c.Bases, func(b store.Base) bool { return b.Sealed }) ||
-		slices.ContainsFunc(c.Segments, func(s store.Segment) bool { return s.Sealed })
-}
-
-// isFaulty reports whether anything in a timeline is damaged.
-func isFaulty(v *source.Verification) bool { return len(v.Faults)+badIndexes(v) > 0 }
-
-// isCompared reports whether a timeline was restored, and a hash of the members confirms the result.
-func isCompared(v *source.Verification) bool {
-	return v.Deep && slices.ContainsFunc(v.Proofs, func(p restore.Proof) bool { return p.Proven })
-}
-
 func viewVerification(s *render.Screen, item verification) {
-	v, how, good := item.Verification, "decrypted and read", "ok"
+	v, how, good := verify.Timeline{Verification: item.Verification}, "decrypted and read", "ok"
 	if item.Freshness.isFinding() {
 		good = "intact"
 	}
@@ -279,18 +218,18 @@ func viewVerification(s *render.Screen, item verification) {
 	}
 	faults := v.Faults
 	switch {
-	case lacksKey(v):
+	case v.LacksKey():
 		faults = faults[:min(len(faults), 3)]
 		s.Say(2, s.State("not verified", render.Bad), render.Cell{Tone: render.Strong,
 			Text: fmt.Sprintf(": your keys don't open %s in timeline %s", etcd.Count(v.OtherKey, "object"), v.Timeline)})
 	case len(v.Faults) > 0:
 		s.Say(2, s.State("damaged", render.Bad), render.Cell{Text: fmt.Sprintf(": %s in timeline %s", etcd.Count(len(v.Faults), "fault"), v.Timeline), Tone: render.Strong})
-	case badIndexes(v) > 0:
+	case v.NeedsIndex():
 		s.Say(2, s.State("damaged", render.Bad), render.Cell{Tone: render.Strong,
 			Text: fmt.Sprintf(": the index of timeline %s; its backups are complete, %s", v.Timeline, how)})
 	case v.Bases == 0:
 		s.Say(2, s.State("empty", render.Warn), render.Cell{Text: fmt.Sprintf(": timeline %s has no full backup", v.Timeline), Tone: render.Strong})
-	case v.Deep && !isCompared(v):
+	case v.Deep && !v.IsCompared():
 		s.Say(2, s.State("not compared", render.Warn), render.Cell{Tone: render.Strong,
 			Text: fmt.Sprintf(": timeline %s is complete, %s, but no hash of the members confirms it", v.Timeline, how)})
 	default:
@@ -301,7 +240,7 @@ func viewVerification(s *render.Screen, item verification) {
 	}
 	for _, p := range v.BadIndexes {
 		switch {
-		case lacksKey(v):
+		case v.LacksKey():
 		case p.Harmless:
 			s.Item(p.Object+" is not needed, and is ignored: "+p.Error, render.Dim)
 		default:
@@ -324,7 +263,7 @@ func viewVerification(s *render.Screen, item verification) {
 	for _, span := range v.Spans {
 		cli.ViewFact(s, "restores", "%d to %d", span.First, span.Last)
 	}
-	if len(v.Spans) == 0 && !lacksKey(v) {
+	if len(v.Spans) == 0 && !v.LacksKey() {
 		cli.ViewFact(s, "restores", "nothing: there is no complete full backup")
 	}
 	if v.Deep {

@@ -1,51 +1,18 @@
 package backup
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
-	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
-
-// rebuildState says whether a backup can rebuild the control plane.
-type rebuildState string
-
-const (
-	rebuildPossible   rebuildState = "possible"
-	rebuildImpossible rebuildState = "impossible"
-	rebuildNoFiles    rebuildState = "noFiles"
-	rebuildUnchecked  rebuildState = "notChecked"
-)
-
-// rebuildCheck is what verify has found out about a rebuild.
-type rebuildCheck struct {
-	State rebuildState `json:"state"`
-	// Possible is false also if it is not known.
-	Possible bool `json:"possible"`
-	// Why is the reason for another state than "possible".
-	Why *rebuild.Rejection `json:"why,omitempty"`
-	// Stored describes all sets of files in the archive. It is nil if they were not looked at.
-	Stored *rebuild.Inventory `json:"stored,omitempty"`
-	// Fit is nil unless the data was read.
-	Fit *rebuild.Fit `json:"fit,omitempty"`
-
-	given, snapshot bool   // the files are from --node-files; the data is a snapshot
-	keep            string // what a cluster needs for a rebuild, if it is known to be one that has no node files
-	unread          error  // why the newest data could not be read
-}
 
 // makeTar is the advice of backup for a node whose manifests are not known. The command goes into its %s.
 const makeTar = "pack them as root on a control plane node, and add the files elsewhere that the manifests name: %s"
@@ -71,85 +38,9 @@ func (o *verifyOptions) givenFiles() ([]rebuild.Candidate, error) {
 	return rebuild.GivenFiles(o.nodeFiles, set), nil
 }
 
-// checkArchive returns nil for an etcd that is not a cluster's main one, and has no files.
-func (o *verifyOptions) checkArchive(ctx context.Context, a *source.Opened, spec source.Spec, candidates []rebuild.Candidate) (_ *rebuildCheck, err error) {
-	stored, err := rebuild.StoredFiles(ctx, a.Archive)
-	if err != nil {
-		return nil, err
-	}
-	check := &rebuildCheck{State: rebuildUnchecked, given: candidates != nil, keep: spec.Archive.System().Keep()}
-	if len(stored) > 0 {
-		if check.Stored, err = rebuild.InspectFiles(ctx, stored); err != nil {
-			return nil, err
-		}
-	}
-	if !check.given {
-		candidates = stored
-	}
-	if len(candidates) == 0 {
-		if a.ID().Etcd != "main" {
-			return nil, nil
-		}
-		check.State, check.Why = rebuildNoFiles, new(rebuild.Fit).Closest()
-	}
-	if !o.deep {
-		return check, nil
-	}
-	o.Log.Info("compare the node files with the newest data")
-	spec.Notice, spec.Warn = nil, nil // the report has all damage
-	data, err := a.Newest(ctx, spec, o.scratch)
-	if err == nil {
-		err = errors.Join(check.fit(ctx, data, candidates, o.now()), data.Close())
-	}
-	if err != nil && len(candidates) > 0 { // without files, the data would only say how much is encrypted
-		check.unread = err
-	}
-	return check, ctx.Err()
-}
-
-// fit compares files with the data.
-func (c *rebuildCheck) fit(ctx context.Context, data past.Source, candidates []rebuild.Candidate, now time.Time) (err error) {
-	if c.Fit, err = rebuild.ChooseFiles(ctx, data, candidates, now); err != nil {
-		return err
-	}
-	if has, err := source.HasBootstrap(ctx, data); err != nil {
-		return err
-	} else if has && c.keep == "" {
-		c.keep = "keep a server's token yourself, which is server/token in the data directory of k3s or RKE2: a new machine can't start from the backup without it"
-	}
-	c.keep = cmp.Or(c.keep, c.Fit.System.Keep())
-	switch c.Why = c.Fit.Closest(); {
-	case c.Why == nil:
-		c.State, c.Possible = rebuildPossible, true
-	case c.Why.Reason == rebuild.NoFiles:
-		c.State = rebuildNoFiles
-	case c.Why.Reason == rebuild.Sealed:
-		c.State = rebuildUnchecked
-	default:
-		c.State = rebuildImpossible
-	}
-	return nil
-}
-
-// verdict says whether files are damaged or don't fit. It is ok for an archive without files, or of a kind of cluster that
-// no files can rebuild: nothing is wrong with such a backup.
-func (c *rebuildCheck) verdict() verdict {
-	switch {
-	case c == nil:
-		return verdictOK
-	case c.Stored != nil && len(c.Stored.Damaged) > 0:
-		return verdictDamaged
-	case c.unread != nil:
-		return verdictFailed
-	case c.State == rebuildImpossible && (c.given || c.Why.Reason != rebuild.Unsupported && c.Why.Reason != rebuild.ExternalCA):
-		return verdictNoRebuild
-	}
-	return verdictOK
-}
-
 var storeNodeFiles = command.New(command.Kubernetes, "agent", "install", "--store-node-files")
 
-func (o *verifyOptions) viewRebuild(s *render.Screen, c *rebuildCheck) {
+func (o *verifyOptions) viewRebuild(s *render.Screen, c *verify.Rebuild) {
 	if c == nil {
 		return
 	}
@@ -166,18 +57,18 @@ func (o *verifyOptions) viewRebuild(s *render.Screen, c *rebuildCheck) {
 		headline("warning", render.Warn, "a rebuild is possible, but check these points")
 	case c.Possible:
 		headline("ok", render.Good, "a rebuild is possible")
-	case c.State == rebuildNoFiles && c.keep != "":
-		cli.ViewFact(s, "note", "%s", c.keep)
-	case c.State == rebuildNoFiles:
+	case c.State == verify.RebuildNoFiles && c.Keep != "":
+		cli.ViewFact(s, "note", "%s", c.Keep)
+	case c.State == verify.RebuildNoFiles:
 		headline("etcd only", render.Warn, "this backup can't rebuild the cluster if its machines are lost")
 		fix = viewNoFiles(s, c)
-	case c.State == rebuildImpossible:
+	case c.State == verify.RebuildImpossible:
 		headline("no rebuild", render.Bad, "this backup can't rebuild the cluster with these node files")
 		s.Item(c.Why.Origin.String()+": "+c.Why.Problem, render.Bad)
-		fix = c.fix()
+		fix = fixForMisfit(c)
 	case damaged:
 		headline("damaged", render.Bad, etcd.Count(len(c.Stored.Damaged), "set")+" of node files")
-	case c.unread != nil:
+	case c.Unread != nil:
 		headline("not checked", render.Warn, "whether a rebuild is possible: the newest data can't be read")
 	case c.Why != nil:
 		headline("not checked", render.Warn, "whether a rebuild is possible: your keys don't open the node files")
@@ -197,15 +88,15 @@ func (o *verifyOptions) viewRebuild(s *render.Screen, c *rebuildCheck) {
 	cli.ViewFix(s, fix.With(o.HintFlags))
 }
 
-// fix is the next step if no files fit. The files of a cluster that still runs can be stored again.
-func (c *rebuildCheck) fix() command.Text {
-	if c.given || slices.Contains([]rebuild.Misfit{rebuild.Unsupported, rebuild.ExternalCA}, c.Why.Reason) {
+// fixForMisfit is the next step if no files fit. The files of a cluster that still runs can be stored again.
+func fixForMisfit(c *verify.Rebuild) command.Text {
+	if c.Given || c.NoFilesWouldFit() {
 		return command.Textf("%s", c.Why.Next)
 	}
 	return command.Textf("%s; if the cluster runs, correct the nodes' files, and see that the agents store them: %s", c.Why.Next, command.New(command.Kubernetes, "agent", "status"))
 }
 
-func viewNoFiles(s *render.Screen, c *rebuildCheck) (fix command.Text) {
+func viewNoFiles(s *render.Screen, c *verify.Rebuild) (fix command.Text) {
 	cli.ViewFact(s, "missing", "the nodes' files: the CA and the service account key, without which no worker or token is accepted")
 	switch {
 	case c.Fit == nil:
@@ -213,7 +104,7 @@ func viewNoFiles(s *render.Screen, c *rebuildCheck) (fix command.Text) {
 	case c.Fit.Encrypted > 0:
 		cli.ViewFact(s, "encrypted", "%s would be lost: the keys for Secrets that are encrypted at rest are only on the nodes", etcd.Count(c.Fit.Encrypted, "object"))
 	}
-	if c.snapshot {
+	if c.Snapshot {
 		return command.Textf("keep the node files in a secret place, and check them with --node-files; "+makeTar, render.Whole(saveForPods("", nil).Command))
 	}
 	return command.Textf("check your own tar file of /etc/kubernetes with --node-files, or, with kubeadm, let the agents store the files: %s", storeNodeFiles)

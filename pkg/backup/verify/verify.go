@@ -1,0 +1,137 @@
+// Package verify checks that a backup can be restored, and whether it can rebuild a control plane whose machines are gone.
+// [Archive] and [Snapshot] read a backup, and return what they have found with a [Verdict].
+package verify
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+// Verdict is the worst that was found in a backup. It may also be a [store.Timeliness].
+type Verdict string
+
+// The verdicts on a backup's contents.
+const (
+	OK                = Verdict(store.BackupOnTime)
+	NoRebuild Verdict = "noRebuild"
+	Damaged   Verdict = "damaged"
+	Failed    Verdict = "failed" // something could not be checked
+)
+
+// Options say how much is checked.
+type Options struct {
+	// Deep restores an archive in ScratchDir, and compares the result with the members' hashes and with the node files.
+	Deep       bool
+	ScratchDir string
+	// NodeFiles are checked in place of the archive's. They may be nil.
+	NodeFiles []rebuild.Candidate
+
+	Now    func() time.Time
+	Log    *slog.Logger
+	Warn   func(warning.Warning)
+	Notice func(string)
+}
+
+// SealedError means that a deep check lacks the private key.
+type SealedError struct{ Timeline store.TimelineID }
+
+func (e SealedError) Error() string { return fmt.Sprintf("timeline %s is encrypted", e.Timeline) }
+
+// Timeline is the result for one timeline.
+type Timeline struct{ *source.Verification }
+
+// Result is what was found in an archive.
+type Result struct {
+	Timelines []Timeline
+	HasBase   bool
+	Rebuild   *Rebuild // nil without a base, and for an etcd for events
+	Verdict   Verdict
+}
+
+// Archive reads the timelines of an archive that was opened with spec, and notes in each of them that it was verified.
+func Archive(ctx context.Context, a *source.Opened, spec source.Spec, timelines []*store.Contents, o Options) (r Result, err error) {
+	for _, c := range timelines {
+		t, err := o.readTimeline(ctx, a.Archive, c, len(spec.Archive.Identities) > 0)
+		if err != nil {
+			return r, err
+		}
+		r.Timelines, r.HasBase = append(r.Timelines, t), r.HasBase || t.Bases > 0
+	}
+	if r.HasBase {
+		r.Rebuild, err = o.checkRebuild(ctx, a, spec)
+		if err != nil {
+			return r, err
+		}
+	}
+	hasFaults := slices.ContainsFunc(r.Timelines, func(t Timeline) bool { return len(t.Faults) > 0 })
+	if hasFaults && r.Rebuild != nil && r.Rebuild.Possible {
+		r.Rebuild.Fit.Caveats = append(r.Rebuild.Fit.Caveats,
+			"the archive is damaged, or a key for it is missing; the files fit the newest data that could be read, which may not be restorable")
+	}
+	switch {
+	case hasFaults || slices.ContainsFunc(r.Timelines, Timeline.NeedsIndex):
+		r.Verdict = Damaged
+	case !r.HasBase:
+		r.Verdict = Failed
+	default:
+		r.Verdict = r.Rebuild.verdict()
+	}
+	return r, nil
+}
+
+func (o Options) readTimeline(ctx context.Context, a *store.Archive, c *store.Contents, hasKey bool) (Timeline, error) {
+	id, sealed := c.Timeline.ID, !hasKey && isEncrypted(c)
+	if sealed && o.Deep {
+		return Timeline{}, SealedError{id}
+	}
+	v, err := source.Verify(ctx, a, c, restore.VerifyOptions{
+		Sealed: sealed, Deep: o.Deep, ScratchDir: o.ScratchDir, OnStep: func(step string) { o.Log.Info(step) },
+	})
+	if err != nil {
+		return Timeline{}, err
+	}
+	for _, name := range c.Uncommitted {
+		o.Warn(warning.Advisory("%s in timeline %s can't be restored: it is being written, was interrupted, or has lost its .info; see what can be restored: %s",
+			name, id, command.New(command.Archive, "backups")))
+	}
+	t := Timeline{v}
+	if v.Bases == 0 && len(v.Faults) == 0 || t.LacksKey() {
+		return t, nil // a record would make it look verified, or damaged
+	}
+	last, _ := c.Latest()
+	note := store.Verified{At: o.Now().UTC(), Opened: v.Opened, Deep: t.IsCompared(), Last: last, Faults: len(v.Faults)}
+	if err := a.NoteVerified(ctx, id, note); err != nil {
+		o.Notice(fmt.Sprintf("the result could not be recorded in the archive; nothing to do: %v", err))
+	}
+	return t, nil
+}
+
+// NeedsIndex reports whether an index needs a repair. With the wrong key, that is not known.
+func (t Timeline) NeedsIndex() bool {
+	return !t.LacksKey() && slices.ContainsFunc(t.BadIndexes, func(p segment.IndexProblem) bool { return !p.Harmless })
+}
+
+// LacksKey reports whether another private key may be all that is missing.
+func (t Timeline) LacksKey() bool { return t.OtherKey > 0 && t.OtherKey == len(t.Faults) }
+
+// IsCompared reports whether the timeline was restored, and a hash of the members confirms the result.
+func (t Timeline) IsCompared() bool {
+	return t.Deep && slices.ContainsFunc(t.Proofs, func(p restore.Proof) bool { return p.Proven })
+}
+
+// isEncrypted reports whether any object is encrypted.
+func isEncrypted(c *store.Contents) bool {
+	return slices.ContainsFunc(c.Bases, func(b store.Base) bool { return b.Sealed }) ||
+		slices.ContainsFunc(c.Segments, func(s store.Segment) bool { return s.Sealed })
+}
