@@ -110,14 +110,14 @@ func (e *Env) withSource(name string, args ...string) command.Command {
 
 // withEtcd is withSource for the running etcd.
 func (e *Env) withEtcd(name string, args ...string) command.Command {
-	words := append([]string{name}, args...)
+	bringBack := append([]string{name}, args...)
 	if e.Flags.EncryptionConfig != "" {
-		words = append(words, "--encryption-config", e.Flags.EncryptionConfig)
+		bringBack = append(bringBack, "--encryption-config", e.Flags.EncryptionConfig)
 	}
 	if e.Flags.EtcdPrefix != "" {
-		words = append(words, "--etcd-prefix", e.Flags.EtcdPrefix)
+		bringBack = append(bringBack, "--etcd-prefix", e.Flags.EtcdPrefix)
 	}
-	return command.New(command.Cluster, words...)
+	return command.New(command.Cluster, bringBack...)
 }
 
 // objectArgs returns the arguments that name an object, for kubectl and for our commands, and then more.

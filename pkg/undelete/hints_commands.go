@@ -12,6 +12,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
+// Command returns the command that brings back an object, with more flags.
+func Command(o registry.Object, flags ...string) command.Command {
+	bringBack := append([]string{"undelete"}, objectArgs(o, flags...)...)
+	return command.New(command.Cluster, bringBack...)
+}
+
 // again returns an undelete that reads the same source.
 func (u *undeleter) again(args ...string) command.Command { return u.withSource("undelete", args...) }
 

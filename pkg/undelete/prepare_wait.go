@@ -7,7 +7,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -94,9 +93,4 @@ func (u *undeleter) nameChanges() {
 	for _, o := range u.waited.Removed {
 		u.notice("note: %s was removed; bring it back: %s", o.String(), Command(o))
 	}
-}
-
-// Command returns the command that brings back an object, with more flags.
-func Command(o registry.Object, flags ...string) command.Command {
-	return command.New(command.Cluster, append([]string{"undelete"}, objectArgs(o, flags...)...)...)
 }
