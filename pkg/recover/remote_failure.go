@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
@@ -20,37 +19,29 @@ type code string
 var sentinels = []struct {
 	code code
 	err  error
-	// A program that sends no codes begins its message with start, and has words in it. They stay as they are if err
-	// is reworded.
-	start, words string
 }{
-	{"refused", ErrRefused, oldRefused, ""},
-	{"alone", ErrAlone, oldRefused, "no other node has connected"},
-	{"not-all-back", ErrNotAllBack, oldRefused, "not all nodes could go back"},
-	{"kubelet", ErrKubelet, oldRefused, "start its kubelet"},
-	{"returned", ErrReturned, oldReturned, ""},
-	{"not-ready", ErrNotReady, oldReturned, "--give-up-after"},
-	{"late", ErrLate, "it was too late to give up", ""},
-	{"other", ErrOther, "another recovery is under way", ""},
-	{"quorum", ErrQuorum, "etcd has a quorum: there is nothing to recover from", ""},
-	{"unsupported", nodecheck.ErrUnsupported, "recover supports only", ""},
-	{"no-old-data", ErrNoOldData, "there is nothing to undo", ""},
-	{"locked", lock.ErrHeld, oldRefused, "members are locked"},
-	{"no-etcd", errNoEtcd, "no etcd found", ""},
+	{"refused", ErrRefused},
+	{"alone", ErrAlone},
+	{"not-all-back", ErrNotAllBack},
+	{"kubelet", ErrKubelet},
+	{"returned", ErrReturned},
+	{"not-ready", ErrNotReady},
+	{"late", ErrLate},
+	{"other", ErrOther},
+	{"quorum", ErrQuorum},
+	{"unsupported", nodecheck.ErrUnsupported},
+	{"no-old-data", ErrNoOldData},
+	{"locked", lock.ErrHeld},
+	{"no-etcd", errNoEtcd},
 }
 
 // errNoEtcd is what a caller gets for any such error of a node. The node's message has the reason.
 var errNoEtcd error = &discover.NotFoundError{Reason: "the node runs none"}
 
-const (
-	oldRefused  = "nothing was changed"
-	oldReturned = "the recovery was given up; the old data is back"
-)
-
 // failure is an error as a node sends and saves it. The zero value is no error.
 type failure struct {
 	Error string
-	// Codes is empty if the error is none of the sentinels, and nil if the node's program sends no codes.
+	// Codes is empty if the error is none of the sentinels.
 	Codes []code `json:",omitzero"`
 	// ByHand is that of a [node.ByHandError].
 	ByHand *distro.System `json:",omitempty"`
@@ -82,7 +73,7 @@ func (f failure) causes() (causes []error) {
 		causes = append(causes, &node.ByHandError{System: *f.ByHand, Err: errors.New(f.Error)})
 	}
 	for _, s := range sentinels {
-		if slices.Contains(f.Codes, s.code) || f.Codes == nil && strings.HasPrefix(f.Error, s.start) && strings.Contains(f.Error, s.words) {
+		if slices.Contains(f.Codes, s.code) {
 			causes = append(causes, s.err)
 		}
 	}
@@ -92,8 +83,8 @@ func (f failure) causes() (causes []error) {
 // withCodes adds to the error of a [node.Shell] the sentinels that the node has named in its last line of output.
 func withCodes(err error, lastLine []byte) error {
 	var f failure
-	if json.Unmarshal(lastLine, &f) != nil || f.Codes == nil {
-		f = failure{Error: err.Error()}
+	if json.Unmarshal(lastLine, &f) != nil {
+		return err
 	}
 	return &nodeError{err, f.causes()}
 }

@@ -50,19 +50,9 @@ func TestBareMachineArrives(t *testing.T) {
 
 func TestResultsOfOtherVersions(t *testing.T) {
 	for result, want := range map[string]string{
-		`{"Error":"nothing was changed: node1: not enough disk space","Proof":null}`:                                                                       "[refused]",
-		`{"Error":"nothing was changed: no other node has connected to port 2378"}`:                                                                        "[refused alone]",
-		`{"Error":"nothing was changed: the control plane of a does not stop; start its kubelet"}`:                                                         "[refused kubelet]",
-		`{"Error":"nothing was changed: not all nodes could go back, so the restored data is still in place"}`:                                             "[refused not-all-back]",
-		`{"Error":"the recovery was given up; the old data is back"}`:                                                                                      "[returned]",
-		`{"Error":"the recovery was given up; the old data is back: not all nodes were ready within 1s; a large database needs a longer --give-up-after"}`: "[returned not-ready]",
-		`{"Error":"it was too late to give up: the recovery is finished"}`:                                                                                 "[late]",
-		`{"Error":"another recovery is under way on a, with another snapshot"}`:                                                                            "[other]",
-		`{"Error":"etcd has a quorum: there is nothing to recover from"}`:                                                                                  "[quorum]",
-		`{"Error":"there is nothing to undo: no node has usable data from before a recovery"}`:                                                             "[no-old-data]",
-		`{"Error":"the data is restored, but nothing was changed"}`:                                                                                        "[]",
-		`{"Error":"x","Codes":["refused","locked"]}`:                                                                                                       "[refused locked]",
-		`{"Error":"x","Codes":["of-a-newer-program","refused"]}`:                                                                                           "[refused]",
+		`{"Error":"nothing was changed: node1: not enough disk space","Proof":null}`: "[]",
+		`{"Error":"x","Codes":["refused","locked"]}`:                                 "[refused locked]",
+		`{"Error":"x","Codes":["of-a-newer-program","refused"]}`:                     "[refused]",
 	} {
 		if got := codesOf(endsWith(t, result)); got != want {
 			t.Errorf("%s: %s, want %s", result, got, want)
@@ -75,7 +65,7 @@ func TestFailedRequest(t *testing.T) {
 	for _, test := range []struct{ stdout, stderr, want string }{
 		{"Welcome\n" + `{"Error":"x","Codes":["other"]}` + "\n", "exit code 1", "[other]"},
 		{`{"Error":"x","Codes":[]}`, "nothing was changed", "[]"},
-		{"", "nothing was changed: a second manifest", "[refused]"},
+		{"", "nothing was changed: a second manifest", "[]"},
 	} {
 		broke := errors.New(test.stderr)
 		n := &Remote{shell: func(_ context.Context, _ string, _ io.Reader, out io.Writer) error {
