@@ -2,19 +2,10 @@ package tunnel
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/json"
-	"encoding/pem"
-	"errors"
-	"fmt"
 	"io"
 	"log"
-	"math/big"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -24,43 +15,20 @@ import (
 	"time"
 
 	gwebsocket "github.com/gorilla/websocket"
-	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	constants "k8s.io/apimachinery/pkg/util/portforward"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/portforward"
-	"k8s.io/klog/v2"
-	"k8s.io/streaming/pkg/httpstream"
-	"k8s.io/streaming/pkg/httpstream/spdy"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
-// authority signs the certificates of a cluster's API servers and kubelets.
-type authority struct {
-	certificate *x509.Certificate
-	key         *ecdsa.PrivateKey
-}
+// testAuthority signs the certificates of a cluster's API servers and kubelets.
+var testAuthority = certs.NewAuthority("kubernetes")
 
-// testAuthority signs the certificates of all test servers.
-var testAuthority = sync.OnceValue(func() authority {
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "kubernetes"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
-	}
-	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	der := must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))
-	return authority{must(x509.ParseCertificate(der)), key}
-})
-
-// serve returns a TLS configuration with a new certificate for 127.0.0.1 and names.
-func (a authority) serve(subject pkix.Name, names ...string) *tls.Config {
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(2), Subject: subject, NotBefore: a.certificate.NotBefore, NotAfter: a.certificate.NotAfter,
-		DNSNames: names, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-	}
-	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	der := must(x509.CreateCertificate(rand.Reader, template, a.certificate, key.Public(), a.key))
-	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
+// serverTLS returns a TLS configuration with a new certificate for 127.0.0.1 and names.
+func serverTLS(subject pkix.Name, names ...string) *tls.Config {
+	return testAuthority.ServerTLS(certs.Leaf{CommonName: subject.CommonName, Organization: subject.Organization, Names: append(names, "127.0.0.1")})
 }
 
 func must[T any](value T, err error) T {
@@ -72,8 +40,10 @@ func must[T any](value T, err error) T {
 
 var testPod = Pod{"kube-system", "etcd-a"}
 
-// apiServer is an API server together with a node. It upgrades connections with the same libraries as
-// kube-apiserver and the container runtime, and forwards them to real TCP ports.
+// runCommand runs the command of an exec request, in place of a container.
+type runCommand func(r *http.Request, stdout, stderr io.Writer) (code int)
+
+// apiServer is an API server with TLS and a login, together with a node that forwards to real TCP ports.
 type apiServer struct {
 	*httptest.Server
 	network *network
@@ -84,9 +54,7 @@ type apiServer struct {
 	refuse func(*http.Request) *metav1.Status
 	// noWebSocket makes the server refuse WebSocket, like an old API server or proxy.
 	noWebSocket bool
-	// closesData makes the node close the data stream before it sends the error, as containerd
-	// does. Otherwise it resets the stream afterwards, as the kubelet's own server does.
-	closesData  bool
+	closesData  bool        // as in [apiserver.Forwarder]
 	certificate *tls.Config // by default one for an API server
 	run         runCommand
 	protocols   protocols
@@ -105,7 +73,7 @@ func startAPIServer(t *testing.T, address string, change func(*apiServer)) *apiS
 	}
 	a.Server = httptest.NewUnstartedServer(a)
 	if a.certificate == nil {
-		a.certificate = testAuthority().serve(pkix.Name{CommonName: "kube-apiserver"}, "kubernetes", APIServerName)
+		a.certificate = serverTLS(pkix.Name{CommonName: "kube-apiserver"}, "kubernetes", APIServerName)
 	}
 	a.TLS = a.certificate
 	a.Config.ErrorLog = log.New(io.Discard, "", 0) // refused certificates
@@ -120,10 +88,9 @@ func startAPIServer(t *testing.T, address string, change func(*apiServer)) *apiS
 }
 
 func (a *apiServer) config() *rest.Config {
-	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: testAuthority().certificate.Raw})
 	return &rest.Config{
 		Host: a.URL, BearerToken: "secret",
-		TLSClientConfig: rest.TLSClientConfig{CAData: ca},
+		TLSClientConfig: rest.TLSClientConfig{CAData: testAuthority.CertPEM},
 	}
 }
 
@@ -151,25 +118,18 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, status.Message, int(status.Code))
 		return
 	} else if status != nil {
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(int(status.Code))
-		_ = json.NewEncoder(w).Encode(status)
+		apiserver.Fail(w, &apierrors.StatusError{ErrStatus: *status})
 		return
 	}
-	webSocket := gwebsocket.IsWebSocketUpgrade(r)
-	if webSocket && a.noWebSocket {
-		http.Error(w, "you must be mistaken", http.StatusBadRequest)
-		return
-	}
-	a.protocols.add(webSocket)
-	switch {
-	case strings.HasSuffix(r.URL.Path, "/exec"):
-		a.serveExec(w, r)
-	case webSocket:
-		a.serveWebSocket(w, r)
-	default:
-		a.serveSPDY(w, r)
-	}
+	api := apiserver.New()
+	api.NoWebSocket = a.noWebSocket
+	api.Handle(apiserver.Pod+"/portforward", a.protocols.note(apiserver.Forwarder{Target: a.target, ClosesData: a.closesData}.ServeHTTP))
+	api.Handle(apiserver.Pod+"/exec", a.protocols.note(a.serveExec))
+	api.ServeHTTP(w, r)
+}
+
+func (a *apiServer) serveExec(w http.ResponseWriter, r *http.Request) {
+	apiserver.Exec(w, r, func(_ context.Context, _ io.Reader, stdout, stderr io.Writer) int { return a.run(r, stdout, stderr) })
 }
 
 func (a *apiServer) authorize(r *http.Request) *metav1.Status {
@@ -184,102 +144,6 @@ func newStatus(code int32, message string) *metav1.Status {
 		TypeMeta: metav1.TypeMeta{Kind: "Status", APIVersion: "v1"},
 		Status:   metav1.StatusFailure, Code: code, Message: message,
 	}
-}
-
-func (a *apiServer) serveWebSocket(w http.ResponseWriter, r *http.Request) {
-	upgrader := gwebsocket.Upgrader{Subprotocols: []string{constants.WebsocketsSPDYTunnelingPortForwardV1}}
-	ws, err := upgrader.Upgrade(w, r, nil)
-	if err != nil {
-		return
-	}
-	node := newNode(a.target, a.closesData)
-	conn, err := spdy.NewServerConnection(portforward.NewTunnelingConnectionWithLogger(klog.Logger{}, ws), node.accept)
-	if err == nil {
-		node.serve(conn)
-	}
-}
-
-func (a *apiServer) serveSPDY(w http.ResponseWriter, r *http.Request) {
-	if _, err := httpstream.Handshake(r, w, []string{constants.PortForwardV1Name}); err != nil {
-		return
-	}
-	node := newNode(a.target, a.closesData)
-	if conn := spdy.NewResponseUpgrader().UpgradeResponse(w, r, node.accept); conn != nil {
-		node.serve(conn)
-	}
-}
-
-// node does what containerd does with one upgraded connection
-// (k8s.io/cri-streaming pkg/streaming/portforward and containerd's sandbox_portforward).
-type node struct {
-	target     func(port string) string
-	closesData bool
-	streams    chan httpstream.Stream
-}
-
-func newNode(target func(string) string, closesData bool) *node {
-	return &node{target: target, closesData: closesData, streams: make(chan httpstream.Stream, 1)}
-}
-
-func (n *node) accept(stream httpstream.Stream, _ <-chan struct{}) error {
-	if stream.Headers().Get(corev1.PortHeader) == "" || stream.Headers().Get(corev1.PortForwardRequestIDHeader) == "" {
-		return errors.New("a header is missing")
-	}
-	n.streams <- stream
-	return nil
-}
-
-func (n *node) serve(conn httpstream.Connection) {
-	defer conn.Close()
-	byType := map[string]httpstream.Stream{}
-	for len(byType) < 2 {
-		select {
-		case <-conn.CloseChan():
-			return
-		case s := <-n.streams:
-			byType[s.Headers().Get(corev1.StreamType)] = s
-		}
-	}
-	data, errs := byType[corev1.StreamTypeData], byType[corev1.StreamTypeError]
-	conn.RemoveStreams(data, errs)
-	go n.forward(data, errs) // if the client has just disconnected, a write in spdystream may block for ever
-	<-conn.CloseChan()
-}
-
-func (n *node) forward(data, errs httpstream.Stream) {
-	defer data.Close()
-	defer errs.Close()
-	port := data.Headers().Get(corev1.PortHeader)
-	err := splice(n.target(port), data)
-	if n.closesData {
-		_ = data.Close()
-		time.Sleep(10 * time.Millisecond)
-	}
-	if err != nil {
-		_, _ = fmt.Fprintf(errs, "error forwarding port %s to pod etcd-a, uid 1: %v", port, err)
-		_, _ = data.Reset(), errs.Reset()
-	}
-}
-
-func splice(address string, stream io.ReadWriter) error {
-	c, err := net.Dial("tcp", address)
-	if err != nil {
-		return fmt.Errorf("failed to connect to localhost inside namespace: %w", err)
-	}
-	defer c.Close()
-	pod := c.(*net.TCPConn)
-	up := make(chan struct{})
-	go func() {
-		_, _ = io.Copy(pod, stream)
-		_ = pod.CloseWrite()
-		close(up)
-	}()
-	_, err = io.Copy(stream, pod)
-	select {
-	case <-up:
-	case <-time.After(time.Second):
-	}
-	return err
 }
 
 // network is a listener that counts the API server's connections and can break them.
@@ -335,14 +199,18 @@ type protocols struct {
 	used []string
 }
 
-func (p *protocols) add(webSocket bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	name := "SPDY"
-	if webSocket {
-		name = "WebSocket"
+// note records the protocol of each request to a handler.
+func (p *protocols) note(handler http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		name := "SPDY"
+		if gwebsocket.IsWebSocketUpgrade(r) {
+			name = "WebSocket"
+		}
+		p.mu.Lock()
+		p.used = append(p.used, name)
+		p.mu.Unlock()
+		handler(w, r)
 	}
-	p.used = append(p.used, name)
 }
 
 func (p *protocols) list() string {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // startExec starts an API server whose containers run commands with run.
@@ -119,7 +121,7 @@ func TestExecWithoutStatusIsDropped(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, change func(*apiServer)) {
 		server := startExec(t, change, func(_ *http.Request, stdout, _ io.Writer) int {
 			_, _ = io.WriteString(stdout, "half of")
-			return noStatus
+			return apiserver.NoStatus
 		})
 		err := server.dialer(t, Options{}).Exec(t.Context(), testPod, "etcd", []string{"true"}, io.Discard)
 		if !errors.Is(err, ErrDropped) {
@@ -220,7 +222,7 @@ func TestExecTriesAlternativesButStartsOnce(t *testing.T) {
 	runs := 0
 	server := startExec(t, func(*apiServer) {}, func(*http.Request, io.Writer, io.Writer) int {
 		runs++
-		return noStatus // the API server dies with the command running
+		return apiserver.NoStatus // the API server dies with the command running
 	})
 	config := server.config()
 	config.Host = hang(t)

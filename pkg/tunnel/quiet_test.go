@@ -13,6 +13,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 var clientOf = flag.String("client-of", "", "internal: the API server whose client this process is")
@@ -28,7 +30,7 @@ func TestNothingIsPrinted(t *testing.T) {
 		a.target = func(string) string { return "127.0.0.1:1" } // refused
 		a.run = func(_ *http.Request, stdout, _ io.Writer) int {
 			_, _ = stdout.Write(make([]byte, 1<<20))
-			return noStatus
+			return apiserver.NoStatus
 		}
 		a.refuse = func(r *http.Request) *metav1.Status {
 			if strings.Contains(r.URL.Path, "forbidden") {

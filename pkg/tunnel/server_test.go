@@ -204,8 +204,10 @@ func TestDialSendsTheTokenToAPIServersOnly(t *testing.T) {
 	}{
 		{"an API server", nil, func(*rest.Config) {}, true},
 		{"an API server, with a kubeconfig that names its own server", nil, func(c *rest.Config) { c.ServerName = "kubernetes" }, true},
-		{"a kubelet", testAuthority().serve(pkix.Name{CommonName: "system:node:worker7", Organization: []string{"system:nodes"}}, "worker7"), func(*rest.Config) {}, false},
-		{"a kubelet, with a kubeconfig that names its own server", testAuthority().serve(pkix.Name{}, "kubernetes"), func(c *rest.Config) { c.ServerName = "kubernetes" }, false},
+		{"a kubelet", serverTLS(pkix.Name{CommonName: "system:node:worker7", Organization: []string{"system:nodes"}}, "worker7"),
+			func(*rest.Config) {}, false},
+		{"a kubelet, with a kubeconfig that names its own server", serverTLS(pkix.Name{}, "kubernetes"),
+			func(c *rest.Config) { c.ServerName = "kubernetes" }, false},
 		{"a server that nothing verifies", nil, func(c *rest.Config) { c.CAData, c.Insecure = nil, true }, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -15,18 +15,26 @@ import (
 	"k8s.io/streaming/pkg/httpstream/spdy"
 )
 
+// node passes on the streams that it accepts.
+type node chan httpstream.Stream
+
+func (n node) accept(stream httpstream.Stream, _ <-chan struct{}) error {
+	n <- stream
+	return nil
+}
+
 // startSession returns a conn to a SPDY peer over an in-memory network. After cut is called, everything
 // that the conn sends is lost.
 func startSession(t *testing.T, pingPeriod time.Duration, pod func(httpstream.Stream)) (c *conn, cut func()) {
 	t.Helper()
 	near, far := net.Pipe()
-	n := newNode(nil, false)
+	n := make(node, 1)
 	return startSessionOver(t, near, far, n, n.accept, pingPeriod, pod)
 }
 
 // startSessionOver is like startSession, with a given network and a func that accepts the streams.
 func startSessionOver(
-	t *testing.T, near, far net.Conn, n *node, accept httpstream.NewStreamHandler, pingPeriod time.Duration, pod func(httpstream.Stream),
+	t *testing.T, near, far net.Conn, n node, accept httpstream.NewStreamHandler, pingPeriod time.Duration, pod func(httpstream.Stream),
 ) (c *conn, cut func()) {
 	t.Helper()
 	network := &lossy{Conn: near, lost: make(chan struct{})}
@@ -37,7 +45,7 @@ func startSessionOver(
 	go func() {
 		var data httpstream.Stream
 		for range 2 { // they arrive in any order, and the pod sends only when both exist
-			if stream := <-n.streams; stream.Headers().Get(corev1.StreamType) == corev1.StreamTypeData {
+			if stream := <-n; stream.Headers().Get(corev1.StreamType) == corev1.StreamTypeData {
 				data = stream
 			}
 		}
@@ -122,7 +130,7 @@ func TestSessionOpensWhileThePodSends(t *testing.T) {
 	const size = 4 * maxBuffers * bufferSize
 	near, far := net.Pipe()
 	network := &largeWrites{Conn: far, large: make(chan struct{})}
-	n := newNode(nil, false)
+	n := make(node, 1)
 	accept := func(stream httpstream.Stream, replySent <-chan struct{}) error {
 		err := n.accept(stream, replySent)
 		if stream.Headers().Get(corev1.StreamType) == corev1.StreamTypeError {
