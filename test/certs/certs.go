@@ -12,6 +12,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
+	"os"
 )
 
 // Pair is a certificate and its key.
@@ -31,6 +33,16 @@ func Parse(certPEM, keyPEM []byte) (Pair, error) {
 		return Pair{}, err
 	}
 	return Pair{Cert: parsed.Leaf, Key: parsed.PrivateKey.(crypto.Signer), CertPEM: certPEM, KeyPEM: keyPEM}, nil
+}
+
+// Load returns the pair in these PEM files.
+func Load(certFile, keyFile string) (Pair, error) {
+	certPEM, certErr := os.ReadFile(certFile)
+	keyPEM, keyErr := os.ReadFile(keyFile)
+	if err := errors.Join(certErr, keyErr); err != nil {
+		return Pair{}, err
+	}
+	return Parse(certPEM, keyPEM)
 }
 
 // SelfSign returns a certificate for key that is signed with key.
