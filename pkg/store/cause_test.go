@@ -162,7 +162,7 @@ func TestCertificates(t *testing.T) {
 	ca := s3.NewCA(t)
 	start := func(host string) string {
 		server := httptest.NewUnstartedServer(refusal(403, "AccessDenied"))
-		server.TLS, server.Config.ErrorLog = ca.Config(t, host), log.New(io.Discard, "", 0)
+		server.TLS, server.Config.ErrorLog = ca.Config(host), log.New(io.Discard, "", 0)
 		server.StartTLS()
 		t.Cleanup(server.Close)
 		return server.URL

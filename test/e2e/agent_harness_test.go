@@ -45,7 +45,7 @@ func startLabStore(t *testing.T) *labStore {
 		t.Fatal(err)
 	}
 	server := &http.Server{
-		TLSConfig: s.ca.Config(t, cluster.LabIP), ErrorLog: log.New(io.Discard, "", 0), ReadHeaderTimeout: time.Minute,
+		TLSConfig: s.ca.Config(cluster.LabIP), ErrorLog: log.New(io.Discard, "", 0), ReadHeaderTimeout: time.Minute,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if s.away.Load() {
 				_, _ = io.Copy(io.Discard, r.Body)

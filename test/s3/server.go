@@ -68,7 +68,7 @@ func ListenTLS(t testing.TB, serve http.HandlerFunc) (endpoint string, ca *CA) {
 	t.Helper()
 	ca = NewCA(t)
 	front := httptest.NewUnstartedServer(serve)
-	front.TLS = ca.Config(t, "127.0.0.1")
+	front.TLS = ca.Config("127.0.0.1")
 	front.Config.ErrorLog = log.New(io.Discard, "", 0) // tests fail handshakes on purpose
 	front.StartTLS()
 	closeAtEnd(t, front)
