@@ -3,22 +3,23 @@
 package cluster
 
 import (
+	"crypto"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"net"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 const etcdCertDir = "/etc/ssl/etcd/ssl"
 
 // writeEtcdCertificates makes what kubespray's make-ssl-etcd.sh makes, and gives all of it to each of etcd's hosts.
 func (c *Cluster) writeEtcdCertificates() error {
-	ca := &x509.Certificate{Subject: pkix.Name{CommonName: "etcd-ca"}, IsCA: true, KeyUsage: x509.KeyUsageCertSign}
-	caKey, err := c.issue("ca", ca, ca, nil)
+	ca, err := c.issue("ca", &x509.Certificate{Subject: pkix.Name{CommonName: "etcd-ca"}, IsCA: true, KeyUsage: x509.KeyUsageCertSign}, certs.SelfSign)
 	if err != nil {
 		return err
 	}
@@ -37,35 +38,24 @@ func (c *Cluster) writeEtcdCertificates() error {
 	}
 	for _, name := range names {
 		leaf.Subject.CommonName = "etcd-" + name
-		if _, err := c.issue(name, &leaf, ca, caKey); err != nil {
+		if _, err := c.issue(name, &leaf, ca.Sign); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// issue writes name.pem and name-key.pem on each of etcd's hosts. Without a signer, the certificate signs itself.
-func (c *Cluster) issue(name string, cert, ca *x509.Certificate, signer *rsa.PrivateKey) (*rsa.PrivateKey, error) {
+// issue writes name.pem and name-key.pem on each of etcd's hosts.
+func (c *Cluster) issue(name string, cert *x509.Certificate, sign func(*x509.Certificate, crypto.Signer) certs.Pair) (certs.Pair, error) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
-		return nil, err
-	}
-	if signer == nil {
-		signer = key
+		return certs.Pair{}, err
 	}
 	cert.NotBefore, cert.NotAfter, cert.BasicConstraintsValid = time.Now(), time.Now().AddDate(0, 0, 36500), true
-	public, err := x509.CreateCertificate(rand.Reader, cert, ca, key.Public(), signer)
-	if err != nil {
-		return nil, err
-	}
-	private, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return nil, err
-	}
+	pair := sign(cert, key)
 	for _, n := range c.EtcdHosts() {
-		err = errors.Join(err,
-			n.WriteFile(etcdCertDir+"/"+name+".pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: public}), 0o600),
-			n.WriteFile(etcdCertDir+"/"+name+"-key.pem", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o600))
+		path := etcdCertDir + "/" + name
+		err = errors.Join(err, n.WriteFile(path+".pem", pair.CertPEM, 0o600), n.WriteFile(path+"-key.pem", pair.KeyPEM, 0o600))
 	}
-	return key, err
+	return pair, err
 }
