@@ -4,8 +4,6 @@ package judge
 
 import (
 	"context"
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -15,12 +13,13 @@ import (
 	"os"
 	"runtime"
 	"strings"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 const localEtcd = "https://127.0.0.1:2379"
@@ -60,21 +59,12 @@ func (n Node) Client(ctx context.Context) (*clientv3.Client, error) {
 		return nil, err
 	}
 	_ = conn.Close() // nothing was sent
-	authority, err := tls.LoadX509KeyPair(n.path(n.Layout.places().ca), n.path(n.Layout.places().caKey))
+	authority, err := certs.Load(n.path(n.Layout.places().ca), n.path(n.Layout.places().caKey))
 	if err != nil {
 		return nil, err
 	}
-	public, private, err := ed25519.GenerateKey(rand.Reader)
-	if err != nil {
-		return nil, err
-	}
-	template := &x509.Certificate{NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
-	template.Subject.CommonName = "judge"
-	signed, err := x509.CreateCertificate(rand.Reader, template, authority.Leaf, public, authority.PrivateKey)
-	if err != nil {
-		return nil, err
-	}
-	return n.client(localEtcd, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{{Certificate: [][]byte{signed}, PrivateKey: private}}})
+	own := authority.Sign(certs.Leaf{CommonName: "judge"}.Template(), certs.NewKey())
+	return n.client(localEtcd, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{own.TLS()}})
 }
 
 func (n Node) client(urls string, config *tls.Config) (*clientv3.Client, error) {

@@ -6,6 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -190,15 +191,18 @@ func TestDrillsUseNoPackageOfTheProduct(t *testing.T) {
 	const module = `"github.com/kubectl-etcd/kubectl-etcd/`
 	top, _ := filepath.Glob("../*.go")
 	below, _ := filepath.Glob("../*/*.go")
-	if len(top) == 0 || len(below) == 0 {
+	certs, _ := filepath.Glob("../../certs/*.go")
+	server, _ := filepath.Glob("../../apiserver/*.go")
+	if min(len(top), len(below), len(certs), len(server)) == 0 {
 		t.Fatal("the source is not found")
 	}
 	judgesNothing := map[string]bool{
 		"../backups/program_test.go pkg/cmd":        true, // it is the program's main, with a clock that the drill sets
 		"../backups/program_test.go pkg/deadline":   true,
 		"../backups/site_test.go pkg/etcd/etcdtest": true, // it starts etcd
+		"../judge/dial.go test/certs":               true, // it signs the judge's own certificate
 	}
-	for _, name := range append(top, below...) {
+	for _, name := range slices.Concat(top, below, certs, server) {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ImportsOnly)
 		if err != nil {
 			t.Fatal(err)

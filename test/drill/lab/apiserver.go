@@ -8,10 +8,8 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"strings"
@@ -30,6 +28,7 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
 )
 
@@ -204,33 +203,28 @@ func (s *apiServer) ensure(ctx context.Context, key, mark string, object runtime
 
 func podKey(namespace, name string) string { return "/registry/pods/" + namespace + "/" + name }
 
-var errNotFound = errors.New("not found")
+var errNotFound = apiserver.Error(http.StatusNotFound, "not found")
 
 // routes has the health checks, and enough about pods to create one and see it scheduled.
 func (s *apiServer) routes() http.Handler {
-	mux := http.NewServeMux()
+	api := apiserver.New()
+	api.Handle("/", http.NotFound) // it has no discovery, and no other objects
 	handle := func(pattern string, answer func(ctx context.Context, r *http.Request, key string) (runtime.Object, error)) {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		api.Answer(pattern, func(r *http.Request) (string, error) {
 			ctx, cancel := context.WithTimeout(r.Context(), etcdLimit)
 			defer cancel()
-			w.Header().Set("Content-Type", "application/json")
 			object, err := answer(ctx, r, podKey(r.PathValue("namespace"), r.PathValue("name")))
 			if err != nil {
-				status := &metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Message: err.Error(), Code: http.StatusInternalServerError}
-				if errors.Is(err, errNotFound) {
-					status.Code, status.Reason = http.StatusNotFound, metav1.StatusReasonNotFound
-				}
-				w.WriteHeader(int(status.Code))
-				object = status
+				return "", err
 			}
-			_ = json.NewEncoder(w).Encode(object) // the client may have gone
+			return apiserver.Encode(object), nil
 		})
 	}
 	// No other pods than static ones run here, so lists are empty.
 	for _, path := range []string{"/readyz", "/livez", "/healthz", "/api/v1/pods", "/api/v1/nodes/{node}/proxy/runningpods/"} {
 		handle("GET "+path, func(ctx context.Context, _ *http.Request, _ string) (runtime.Object, error) {
 			_, err := s.etcd.Get(ctx, "/registry/health")
-			return &corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}, err
+			return &corev1.PodList{}, err
 		})
 	}
 	handle("PATCH /api/v1/nodes/{name}", func(context.Context, *http.Request, string) (runtime.Object, error) {
@@ -238,6 +232,11 @@ func (s *apiServer) routes() http.Handler {
 	})
 	handle("DELETE /api/v1/nodes/{name}", s.deleteNode)
 	const pods = "/api/v1/namespaces/{namespace}/pods"
+	for _, path := range []string{"/api/v1/nodes/{name}", pods} { // "not found" would be a statement about the cluster
+		api.Answer(path, func(*http.Request) (string, error) {
+			return "", apiserver.Error(http.StatusMethodNotAllowed, "not supported")
+		})
+	}
 	handle("POST "+pods, s.createPod)
 	handle("GET "+pods+"/{name}", s.getPod)
 	handle("DELETE "+pods+"/{name}", func(ctx context.Context, r *http.Request, key string) (runtime.Object, error) {
@@ -247,16 +246,12 @@ func (s *apiServer) routes() http.Handler {
 		}
 		return pod, err
 	})
-	return mux
+	return api
 }
 
 func (s *apiServer) createPod(ctx context.Context, r *http.Request, prefix string) (runtime.Object, error) {
-	body, err := io.ReadAll(io.LimitReader(r.Body, 1<<20))
+	pod, err := apiserver.Decode[*corev1.Pod](r)
 	if err != nil {
-		return nil, err
-	}
-	pod := new(corev1.Pod)
-	if err := runtime.DecodeInto(scheme.Codecs.UniversalDeserializer(), body, pod); err != nil {
 		return nil, err
 	}
 	pod.ObjectMeta = Meta(r.PathValue("namespace"), pod.Name)

@@ -3,12 +3,8 @@
 package lab
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -22,7 +18,9 @@ import (
 
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+	"k8s.io/client-go/util/keyutil"
 
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
 )
 
@@ -56,32 +54,25 @@ type subject struct {
 
 // issue signs a new certificate with the authority p. The zero pair creates an authority.
 func (p pair) issue(s subject, left time.Duration) pair {
-	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: s.name}, NotBefore: time.Now().Add(min(left, valid) - 365*24*time.Hour), NotAfter: time.Now().Add(left),
-		KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true,
-	}
-	for _, host := range s.hosts {
-		if address := net.ParseIP(host); address != nil {
-			template.IPAddresses = append(template.IPAddresses, address)
-		} else {
-			template.DNSNames = append(template.DNSNames, host)
-		}
-	}
-	signer := tls.Certificate{Leaf: template, PrivateKey: key}
+	template := certs.Leaf{
+		CommonName: s.name, Names: append([]string{}, s.hosts...), Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		NotBefore: time.Now().Add(min(left, valid) - 365*24*time.Hour), NotAfter: time.Now().Add(left),
+	}.Template()
+	template.BasicConstraintsValid = true
+	sign := certs.SelfSign
 	if p.key == nil {
-		template.IsCA, template.KeyUsage = true, template.KeyUsage|x509.KeyUsageCertSign
+		template.IsCA, template.KeyUsage, template.ExtKeyUsage = true, template.KeyUsage|x509.KeyUsageCertSign, nil
 	} else {
-		signer, template.ExtKeyUsage = must(tls.X509KeyPair(p.certificate, p.key)), []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+		sign = p.parsed().Sign
 	}
 	if s.hosts != nil {
 		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
-	return pair{
-		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: must(x509.CreateCertificate(rand.Reader, template, signer.Leaf, &key.PublicKey, signer.PrivateKey))}),
-		pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: must(x509.MarshalECPrivateKey(key))}),
-	}
+	issued := sign(template, certs.NewKey())
+	return pair{issued.CertPEM, must(keyutil.MarshalPrivateKeyToPEM(issued.Key))} // as kubeadm and k3s write it
 }
+
+func (p pair) parsed() certs.Pair { return must(certs.Parse(p.certificate, p.key)) }
 
 // must is for calls that fail only if the lab's own input is wrong.
 func must[T any](value T, err error) T {
@@ -104,7 +95,7 @@ func newAuthorities(layout judge.Layout) authorities {
 }
 
 func (a authorities) save(dir string) error {
-	public := must(tls.X509KeyPair(a.accounts.certificate, a.accounts.key)).Leaf.RawSubjectPublicKeyInfo
+	public := a.accounts.parsed().Cert.RawSubjectPublicKeyInfo
 	return errors.Join(
 		a.kubernetes.save(dir+"/ca"), a.etcd.save(dir+"/etcd/ca"), a.frontProxy.save(dir+"/front-proxy-ca"),
 		write(dir+"/sa.key", a.accounts.key, 0o600), write(dir+"/sa.pub", pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public}), 0o600),

@@ -3,13 +3,12 @@
 package lab
 
 import (
-	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"net"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
 // Flaw is what is wrong with a certificate.
@@ -26,11 +25,11 @@ const (
 
 // Reissue signs a certificate of etcd again, with a flaw. path lacks ".crt".
 func (n *Node) Reissue(path string, flaw Flaw) error {
-	old, err := tls.LoadX509KeyPair(n.Path(path+".crt"), n.Path(path+".key"))
+	old, err := certs.Load(n.Path(path+".crt"), n.Path(path+".key"))
 	if err != nil {
 		return err
 	}
-	c, authority := old.Leaf, n.lab.authorities.etcd
+	c, authority := old.Cert, n.lab.authorities.etcd
 	switch flaw {
 	case Foreign:
 		authority = n.lab.authorities.kubernetes
@@ -46,9 +45,7 @@ func (n *Node) Reissue(path string, flaw Flaw) error {
 	case OtherHost:
 		c.DNSNames, c.IPAddresses = []string{"localhost"}, []net.IP{net.IPv4(127, 0, 0, 1), net.IPv4(10, 9, 0, 99)}
 	}
-	signer := must(tls.X509KeyPair(authority.certificate, authority.key))
-	signed := must(x509.CreateCertificate(rand.Reader, c, signer.Leaf, c.PublicKey, signer.PrivateKey))
-	return write(n.Path(path+".crt"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}), 0o644)
+	return write(n.Path(path+".crt"), authority.parsed().Sign(c, old.Key).CertPEM, 0o644)
 }
 
 // NewAuthority gives a node of kubeadm its own CA for etcd, and certificates of that.
