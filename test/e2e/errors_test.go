@@ -3,15 +3,9 @@
 package e2e
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
 
@@ -222,82 +217,36 @@ func TestFullAndReadOnlyDisks(t *testing.T) {
 // authority signs client certificates.
 type authority struct {
 	file string
-	cert *x509.Certificate
-	key  any
+	own  *certs.Authority
 }
 
 type issued struct{ crt, key string }
 
 func newAuthority(t *testing.T) *authority {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "etcd-ca"}, IsCA: true, BasicConstraintsValid: true,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), KeyUsage: x509.KeyUsageCertSign,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(t.TempDir(), "ca.crt")
-	writeFile(t, file, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
-	return &authority{file: file, cert: cert, key: key}
+	a := &authority{file: filepath.Join(t.TempDir(), "ca.crt"), own: certs.NewAuthority("etcd-ca")}
+	writeFile(t, a.file, string(a.own.CertPEM))
+	return a
 }
 
 // clusterAuthority is the shared cluster's own etcd CA, read from node0's disk.
 func clusterAuthority(t *testing.T) *authority {
 	t.Helper()
 	dir := node(t, "node0").Path("/etc/kubernetes/pki/etcd")
-	crt, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	key, err := os.ReadFile(filepath.Join(dir, "ca.key"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	block, _ := pem.Decode(crt)
-	cert, err := x509.ParseCertificate(block.Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
-	block, _ = pem.Decode(key)
-	private, err := x509.ParsePKCS1PrivateKey(block.Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &authority{file: filepath.Join(dir, "ca.crt"), cert: cert, key: private}
+	pair, err := certs.Load(filepath.Join(dir, "ca.crt"), filepath.Join(dir, "ca.key"))
+	must(t, err)
+	return &authority{file: filepath.Join(dir, "ca.crt"), own: &certs.Authority{Pair: pair}}
 }
 
 // issue makes a client certificate that expires after the given duration.
 func (a *authority) issue(t *testing.T, ends time.Duration) issued {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
-		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "e2e"},
-		NotBefore: time.Now().Add(-2 * time.Hour), NotAfter: time.Now().Add(ends),
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-	}, a.cert, &key.PublicKey, a.key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	private, err := x509.MarshalECPrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	pair := a.own.Issue(certs.Leaf{
+		CommonName: "e2e", Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, NotBefore: time.Now().Add(-2 * time.Hour), NotAfter: time.Now().Add(ends),
+	})
 	dir := t.TempDir()
 	out := issued{filepath.Join(dir, "client.crt"), filepath.Join(dir, "client.key")}
-	writeFile(t, out.crt, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
-	writeFile(t, out.key, string(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: private})))
+	writeFile(t, out.crt, string(pair.CertPEM))
+	writeFile(t, out.key, string(pair.KeyPEM))
 	return out
 }

@@ -5,17 +5,13 @@ package e2e
 import (
 	"archive/tar"
 	"bytes"
-	"crypto"
-	"crypto/rand"
-	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"maps"
 	"path/filepath"
 	"testing"
 	"time"
 
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 )
 
@@ -90,13 +86,11 @@ func (o *operator) refusesBadFiles(n *cluster.Node, flags string, set *nodefiles
 // expiredCopy returns a CA's certificate with the same key, which was valid until yesterday.
 func expiredCopy(t *testing.T, certificate, key []byte) []byte {
 	t.Helper()
-	pair, err := tls.X509KeyPair(certificate, key)
+	pair, err := certs.Parse(certificate, key)
 	must(t, err)
-	ca := pair.Leaf
+	ca := pair.Cert
 	ca.NotBefore, ca.NotAfter = time.Now().AddDate(-10, 0, 0), time.Now().AddDate(0, 0, -1)
-	signed, err := x509.CreateCertificate(rand.Reader, ca, ca, pair.PrivateKey.(crypto.Signer).Public(), pair.PrivateKey)
-	must(t, err)
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed})
+	return certs.SelfSign(ca, pair.Key).CertPEM
 }
 
 func tarOf(t *testing.T, files map[string][]byte) (path string) {
