@@ -86,7 +86,7 @@ func runEtcd(args []string) error {
 	config.ListenPeerUrls, config.AdvertisePeerUrls = one(*v["peer"]), one(*v["peer"])
 	config.ListenMetricsUrls = one(*v["metrics"])
 	config.LogLevel, config.UnsafeNoFsync, config.TickMs, config.ElectionMs = "error", true, 50, 500
-	server, err := embed.StartEtcd(config)
+	server, err := etcdtest.Embed(config)
 	if err != nil {
 		return err
 	}
@@ -274,6 +274,7 @@ var planes = make(chan struct{}, 4)
 func newPlane(t *testing.T, count int, disks ...string) *plane {
 	t.Helper()
 	needs.Linux(t, "/proc, and a loopback address for each node")
+	needs.Etcd(t)
 	planes <- struct{}{}
 	t.Cleanup(func() { <-planes })
 	p := &plane{t: t, port: freePort(t)}

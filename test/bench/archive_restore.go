@@ -10,18 +10,19 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/client/pkg/v3/types"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -102,7 +103,7 @@ func (b *archiveBench) replay(ctx context.Context) (took, base time.Duration, er
 	if err != nil {
 		return 0, 0, err
 	}
-	client, peer := freeURL(), freeURL()
+	peer := freeURL()
 	plan, err := restore.NewPlan(snapshot, restore.Options{Members: []restore.Target{{Name: "m0", PeerURLs: []string{peer}}}, OutDir: filepath.Join(b.dir, "replay")})
 	if err != nil {
 		return 0, 0, err
@@ -111,7 +112,7 @@ func (b *archiveBench) replay(ctx context.Context) (took, base time.Duration, er
 	if err != nil {
 		return 0, 0, err
 	}
-	server, err := startEmbedded(report.Built[0].Dir, plan.Token, client, peer)
+	server, err := startEmbedded(report.Built[0].Dir, plan.Token, peer)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -138,29 +139,15 @@ func (b *archiveBench) replay(ctx context.Context) (took, base time.Duration, er
 	return time.Since(began), base, err
 }
 
-func startEmbedded(dir, token, client, peer string) (*embed.Etcd, error) {
-	config := embed.NewConfig()
-	config.Name, config.Dir, config.LogLevel, config.UnsafeNoFsync = "m0", dir, "error", true
+func startEmbedded(dir, token, peer string) (*embed.Etcd, error) {
+	config := etcdtest.Config(dir)
+	config.Name, config.QuotaBackendBytes = "m0", 8<<30
 	config.InitialClusterToken, config.InitialCluster = token, "m0="+peer
-	config.QuotaBackendBytes = 8 << 30
-	for _, set := range []struct {
-		to   *[]url.URL
-		text string
-	}{{&config.ListenClientUrls, client}, {&config.AdvertiseClientUrls, client}, {&config.ListenPeerUrls, peer}, {&config.AdvertisePeerUrls, peer}} {
-		*set.to = []url.URL{mustURL(set.text)}
-	}
-	server, err := embed.StartEtcd(config)
+	config.AdvertisePeerUrls = types.MustNewURLs([]string{peer})
+	server, err := etcdtest.Embed(config)
 	if err != nil {
 		return nil, err
 	}
 	<-server.Server.ReadyNotify()
 	return server, nil
-}
-
-func mustURL(text string) url.URL {
-	u, err := url.Parse(text)
-	if err != nil {
-		panic(err)
-	}
-	return *u
 }

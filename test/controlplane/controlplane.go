@@ -28,6 +28,7 @@ import (
 	"k8s.io/client-go/util/keyutil"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/process"
 )
 
@@ -124,6 +125,7 @@ func EtcdPrograms(t testing.TB) Etcd {
 // StartEtcd starts only the etcd of a control plane, and returns its URL.
 func StartEtcd(t testing.TB) string {
 	t.Helper()
+	needs.Etcd(t)
 	program := EtcdPrograms(t).Server
 	return "http://" + process.Serve(t, func(address string) *exec.Cmd {
 		client, peer := "http://"+address, "http://"+process.FreeAddress(t)

@@ -1,7 +1,8 @@
 // Package etcdtest starts real etcd members in the test's process.
 //
 // Tests connect to them over TCP and TLS on the loopback address, and can stop, start, isolate and
-// damage them. Everything is stopped and removed when the test ends.
+// damage them. Everything is stopped and removed when the test ends. With -short, a test is skipped where it would
+// start one.
 package etcdtest
 
 import (
@@ -25,6 +26,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // startWait is the timeout for everything that waits for etcd. It can be long, because only failing
@@ -54,6 +56,7 @@ type Cluster struct {
 // Start starts a cluster with n members, and waits until all are ready, know each other and agree on a leader.
 func Start(t testing.TB, n int, options Options) *Cluster {
 	t.Helper()
+	needs.Etcd(t)
 	c := &Cluster{t: t, options: options, dir: t.TempDir(), token: fmt.Sprintf("etcdtest-%d", rand.Uint64())}
 	if !options.Plain {
 		c.Authority = certs.NewAuthority("etcdtest")

@@ -106,10 +106,10 @@ func (m *Member) takesPart() bool {
 
 func (m *Member) start() {
 	m.t.Helper()
-	server, err := embed.StartEtcd(m.config)
+	server, err := Embed(m.config)
 	for try := 0; err != nil && try < 10 && transient(err); try++ {
 		time.Sleep(time.Second)
-		server, err = embed.StartEtcd(m.config)
+		server, err = Embed(m.config)
 	}
 	must(m.t, "start member "+m.Name, err)
 	m.Server = server

@@ -2,6 +2,8 @@ package etcdtest
 
 import (
 	"context"
+	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -17,6 +19,8 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/version"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // Server is a single etcd with a client. Its methods fail the test on an error.
@@ -40,12 +44,22 @@ func Config(dir string) *embed.Config {
 	return cfg
 }
 
+// Embed starts an etcd, for code that has no test at hand. Every etcd of this package starts here. With -short it
+// refuses, because the test should have been skipped.
+func Embed(config *embed.Config) (*embed.Etcd, error) {
+	if flag.Lookup("test.short") != nil && flag.Parsed() && testing.Short() {
+		return nil, errors.New("no etcd starts with -short: call needs.Etcd first")
+	}
+	return embed.StartEtcd(config)
+}
+
 // StartServers starts an etcd for each config, and waits until all are ready.
 func StartServers(t *testing.T, configs ...*embed.Config) []*Server {
 	t.Helper()
+	needs.Etcd(t)
 	var servers []*Server
 	for _, cfg := range configs {
-		e, err := embed.StartEtcd(cfg)
+		e, err := Embed(cfg)
 		if err != nil {
 			t.Fatalf("start etcd on %s: %v", cfg.Dir, err)
 		}
