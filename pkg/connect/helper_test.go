@@ -20,6 +20,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	testneeds "github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
@@ -30,20 +31,10 @@ func helperOpener(t *testing.T, cluster discover.Cluster, images []string, to di
 	t.Helper()
 	authority := certs.NewAuthority("etcd-ca")
 	pair := authority.Issue(certs.Leaf{CommonName: "kube-etcd-healthcheck-client"})
-	node := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node0"}}
-	node.APIVersion, node.Kind = "v1", "Node"
-	node.Status.Images = []corev1.ContainerImage{{Names: images}}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !strings.HasPrefix(r.URL.Path, "/api/v1/nodes/") {
-			http.NotFound(w, r)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(node)
-	}))
-	t.Cleanup(server.Close)
+	api := apiserver.New()
+	api.Page("/api/v1/nodes/{name}", apiserver.Encode(&corev1.Node{Status: corev1.NodeStatus{Images: []corev1.ContainerImage{{Names: images}}}}))
 	o := testOpener(t, to, cluster)
-	o.Kubernetes.Host = server.URL
+	o.Kubernetes.Host = api.Start(t)
 	o.readNode = func(_ context.Context, options relay.HelperOptions) (*relay.Files, error) {
 		*read = append(*read, options)
 		return &relay.Files{CA: authority.CertPEM, Cert: pair.CertPEM, Key: pair.KeyPEM}, nil

@@ -24,6 +24,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
@@ -100,16 +101,14 @@ func TestNotesOfTheSearch(t *testing.T) {
 func TestClientPaths(t *testing.T) {
 	var mu sync.Mutex
 	var asked []string
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	api := apiserver.New()
+	api.Refuse = func(r *http.Request) error {
 		mu.Lock()
+		defer mu.Unlock()
 		asked = append(asked, r.Method+" "+r.URL.Path)
-		mu.Unlock()
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusNotFound)
-		_, _ = io.WriteString(w, `{"kind":"Status","apiVersion":"v1","reason":"NotFound","code":404}`)
-	}))
-	defer server.Close()
-	client, err := newClient(&rest.Config{Host: server.URL})
+		return apiserver.Error(http.StatusNotFound, "not found")
+	}
+	client, err := newClient(&rest.Config{Host: api.Start(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,12 +2,10 @@ package connect
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -24,6 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
@@ -101,16 +100,10 @@ func TestPodlessRoutes(t *testing.T) {
 }
 
 func TestPodlessDoesNotWaitForASilentKubelet(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/api/v1/nodes/node1/proxy/healthz" {
-			w.WriteHeader(http.StatusServiceUnavailable)
-		} else {
-			w.WriteHeader(http.StatusNotFound)
-		}
-	}))
-	t.Cleanup(server.Close)
+	api := apiserver.New()
+	api.Handle("/api/v1/nodes/node1/proxy/healthz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
 	o, _, _ := podlessOpener(t, podlessCluster("main"))
-	o.Transport, o.Kubernetes.Host = Relay, server.URL
+	o.Transport, o.Kubernetes.Host = Relay, api.Start(t)
 	o.startRelay = func(ctx context.Context, options relay.Options) (startedRelay, error) {
 		if options.Place.Node == "node1" {
 			<-ctx.Done()
@@ -295,18 +288,16 @@ func TestFullEtcdIsReachedThroughAgents(t *testing.T) {
 		if pod.Name = "agent"; mirror {
 			pod.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: ""}
 		}
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Query().Get("labelSelector") != agent.Selector {
-				http.NotFound(w, r)
-				return
+		api := apiserver.New()
+		api.Answer("/", func(r *http.Request) (string, error) {
+			if r.FormValue("labelSelector") != agent.Selector {
+				return "", apiserver.Error(http.StatusNotFound, "not found")
 			}
-			w.Header().Set("Content-Type", "application/json")
-			_ = json.NewEncoder(w).Encode(corev1.PodList{Items: []corev1.Pod{pod}})
-		}))
-		t.Cleanup(server.Close)
+			return apiserver.Pods.List(0, apiserver.Encode(&pod)), nil
+		})
 		d := &agentDialer{dialed: map[string]int{}}
 		o := testOpener(t, d, podlessCluster("main"))
-		o.Transport, o.RelayImage, o.Kubernetes.Host = Relay, "example.com/relay:1", server.URL
+		o.Transport, o.RelayImage, o.Kubernetes.Host = Relay, "example.com/relay:1", api.Start(t)
 		o.startRelay = func(context.Context, relay.Options) (startedRelay, error) {
 			return nil, apierrors.NewInternalError(errors.New("etcdserver: mvcc: database space exceeded"))
 		}

@@ -1,18 +1,15 @@
 package connect
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
@@ -20,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
@@ -90,15 +88,9 @@ func TestPodQuota(t *testing.T) {
 
 // The error names the missing right, which is found by asking the API server.
 func TestRefusalNamesTheRight(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var body bytes.Buffer
-		_, _ = body.ReadFrom(r.Body)
-		allowed := strings.Contains(body.String(), "create")
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, `{"apiVersion":"authorization.k8s.io/v1","kind":"SelfSubjectAccessReview","spec":{},"status":{"allowed":`+strconv.FormatBool(allowed)+`}}`)
-	}))
-	defer server.Close()
-	client, err := newClient(&rest.Config{Host: server.URL, ContentConfig: rest.ContentConfig{ContentType: "application/json"}})
+	api := apiserver.New()
+	api.ReviewAccess(func(right *authorizationv1.ResourceAttributes) bool { return right.Verb == "create" })
+	client, err := newClient(&rest.Config{Host: api.Start(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
