@@ -1,7 +1,6 @@
 package discover
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -10,12 +9,13 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
-// podServer is an HTTP server that returns pod lists in pages, as an API server does.
+// podServer is an API server that returns pod lists in pages.
 type podServer struct {
 	pods []corev1.Pod
 	// noEtcd makes all requests fail that the cache can't answer, as if etcd had no leader.
@@ -26,35 +26,25 @@ type podServer struct {
 func (s *podServer) client(t *testing.T) kubernetes.Interface {
 	t.Helper()
 	s.pages = make(chan int, 1000)
-	server := httptest.NewServer(s)
-	t.Cleanup(server.Close)
-	client, err := kubernetes.NewForConfig(&rest.Config{Host: server.URL})
+	api := apiserver.New()
+	api.Answer("/api/v1/pods", s.list)
+	api.Answer("/api/v1/namespaces/kube-system/pods", s.list)
+	client, err := kubernetes.NewForConfig(&rest.Config{Host: api.Start(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return client
 }
 
-func (s *podServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	query := r.URL.Query()
-	w.Header().Set("Content-Type", "application/json")
-	if !strings.HasSuffix(r.URL.Path, "/namespaces/kube-system/pods") && !strings.HasSuffix(r.URL.Path, "/api/v1/pods") {
-		_ = json.NewEncoder(w).Encode(corev1.PodList{TypeMeta: metav1.TypeMeta{Kind: "PodList", APIVersion: "v1"}})
-		return
+func (s *podServer) list(r *http.Request) (string, error) {
+	if s.noEtcd && r.FormValue("resourceVersion") != "0" {
+		return "", apiserver.Error(http.StatusInternalServerError, "etcdserver: no leader")
 	}
-	if s.noEtcd && query.Get("resourceVersion") != "0" {
-		w.WriteHeader(http.StatusInternalServerError)
-		_ = json.NewEncoder(w).Encode(metav1.Status{
-			TypeMeta: metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}, Status: metav1.StatusFailure,
-			Message: "etcdserver: no leader", Code: http.StatusInternalServerError,
-		})
-		return
-	}
-	_ = json.NewEncoder(w).Encode(s.page(query.Get("continue"), query.Get("limit")))
+	return apiserver.Encode(s.page(r.FormValue("continue"), r.FormValue("limit"))), nil
 }
 
-func (s *podServer) page(from, limit string) corev1.PodList {
-	list := corev1.PodList{TypeMeta: metav1.TypeMeta{Kind: "PodList", APIVersion: "v1"}}
+func (s *podServer) page(from, limit string) *corev1.PodList {
+	list := &corev1.PodList{}
 	start, _ := strconv.Atoi(from)
 	end := len(s.pods)
 	if n, _ := strconv.Atoi(limit); n > 0 && start+n < end {
