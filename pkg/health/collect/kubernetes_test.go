@@ -3,9 +3,6 @@ package collect
 import (
 	"context"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -20,20 +17,15 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // TestCollectFromKubernetes: the API server's metrics count the objects, and a pod that was not
 // counted is still treated as a possible member.
 func TestCollectFromKubernetes(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/metrics" {
-			http.NotFound(w, r)
-			return
-		}
-		_, _ = io.WriteString(w, "apiserver_resource_objects{group=\"\",resource=\"pods\"} 7\n")
-	}))
-	defer server.Close()
-	client, err := kubernetes.NewForConfig(&rest.Config{Host: server.URL})
+	api := apiserver.New()
+	api.Page("/metrics", "apiserver_resource_objects{group=\"\",resource=\"pods\"} 7\n")
+	client, err := kubernetes.NewForConfig(&rest.Config{Host: api.Start(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,9 +2,7 @@ package collect
 
 import (
 	"context"
-	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path"
 	"path/filepath"
@@ -15,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // lagging is a member that catches up with a linearizable read.
@@ -29,15 +28,15 @@ func (l *lagging) Status(context.Context) (etcd.Status, error) {
 func (l *lagging) Health(context.Context) error { l.applied = l.committed; return nil }
 
 func TestCacheOfTheNodesAPIServer(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		revision, allowed := map[string]string{"leases": "900", "pods": "70"}[path.Base(r.URL.Path)]
-		if !allowed || r.URL.Query().Get("resourceVersion") != "0" {
-			w.WriteHeader(http.StatusForbidden)
-			return
+	cached := apiserver.New()
+	cached.Answer("/", func(r *http.Request) (string, error) {
+		revision, allowed := map[string]int64{"leases": 900, "pods": 70}[path.Base(r.URL.Path)]
+		if !allowed || r.FormValue("resourceVersion") != "0" {
+			return "", apiserver.Error(http.StatusForbidden, "forbidden")
 		}
-		_, _ = fmt.Fprintf(w, `{"metadata": {"resourceVersion": %q}}`, revision)
-	}))
-	defer server.Close()
+		return apiserver.Type{}.List(revision), nil
+	})
+	url := cached.Start(t)
 	kubeconfig := filepath.Join(t.TempDir(), "admin.conf")
 	const text = `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c}}],
  clusters: [{name: c, cluster: {server: "http://127.0.0.1:1"}}]}`
@@ -49,7 +48,7 @@ func TestCacheOfTheNodesAPIServer(t *testing.T) {
 		"coordination.k8s.io/leases#a":         {Revision: 70, Stored: 80},
 		"coordination.k8s.io/leases#a,/pods#a": {},
 	} {
-		api := &discover.APIServer{URL: server.URL, Flags: map[string]string{"etcd-servers-overrides": overrides}}
+		api := &discover.APIServer{URL: url, Flags: map[string]string{"etcd-servers-overrides": overrides}}
 		c := &connect.Cluster{
 			Cluster: discover.Cluster{Name: "main"}, Node: &discover.LocalCluster{Kubeconfig: kubeconfig, APIServer: api},
 			Members: []*connect.Member{{Source: etcd.Source{Name: "a", Reader: &lagging{applied: 60, committed: 80}}}},
