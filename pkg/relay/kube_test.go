@@ -7,26 +7,26 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // kube is an API server that only supports pods, together with its kubelets. They run real
 // relays, as a Server in this process.
 type kube struct {
-	*httptest.Server
+	URL string
 	tls *tls.Config // the nodes' client certificate
 
 	mu      sync.Mutex
@@ -55,13 +55,18 @@ type runningRelay struct {
 func startKube(t *testing.T, nodes *tls.Config) *kube {
 	t.Helper()
 	k := &kube{tls: nodes, pods: map[string]*corev1.Pod{}, running: map[string]*runningRelay{}}
-	k.Server = httptest.NewServer(k)
-	t.Cleanup(func() {
-		k.Close()
+	t.Cleanup(func() { // after the server has stopped
 		for _, name := range k.names() {
 			k.end(name, corev1.PodFailed)
 		}
 	})
+	const pods = "/api/v1/namespaces/kube-system/pods"
+	api := apiserver.New()
+	api.Read, api.Refuse = k.read, k.refusal
+	api.Answer("POST "+pods, k.create)
+	api.Answer("DELETE "+pods+"/{name}", k.remove)
+	api.Answer("GET "+pods+"/{name}/log", k.readLog)
+	k.URL = api.Start(t)
 	return k
 }
 
@@ -122,46 +127,25 @@ func (k *kube) add(pod *corev1.Pod) {
 	k.pods[pod.Name] = pod
 }
 
-func (k *kube) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if k.refuse != nil {
-		if code := k.refuse(r); code != 0 {
-			k.answer(w, code, &metav1.Status{TypeMeta: statusType, Status: metav1.StatusFailure, Code: int32(code), Reason: metav1.StatusReasonForbidden, Message: "forbidden by the test"})
-			return
-		}
+func (k *kube) refusal(r *http.Request) error {
+	if k.refuse == nil {
+		return nil
 	}
-	rest, ok := strings.CutPrefix(r.URL.Path, "/api/v1/namespaces/kube-system/pods")
-	name, sub, _ := strings.Cut(strings.TrimPrefix(rest, "/"), "/")
-	switch {
-	case ok && r.Method == http.MethodPost:
-		k.create(w, r)
-	case ok && name == "":
-		k.list(w, r)
-	case ok && sub == "log":
-		k.serveLog(w, name)
-	case ok && r.Method == http.MethodDelete:
-		k.remove(w, r, name)
-	case ok:
-		k.get(w, name)
-	default:
-		k.answer(w, http.StatusNotFound, notFound(r.URL.Path))
+	code := k.refuse(r)
+	if code == 0 {
+		return nil
 	}
+	err := apiserver.Error(code, "forbidden by the test")
+	err.ErrStatus.Reason = metav1.StatusReasonForbidden
+	return err
 }
 
-func (k *kube) answer(w http.ResponseWriter, code int, object any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(object)
-}
+func notFound(name string) error { return apiserver.Error(http.StatusNotFound, name+" not found") }
 
-func notFound(name string) *metav1.Status {
-	return &metav1.Status{TypeMeta: statusType, Status: metav1.StatusFailure, Code: 404, Reason: metav1.StatusReasonNotFound, Message: name + " not found"}
-}
-
-func (k *kube) create(w http.ResponseWriter, r *http.Request) {
-	pod := &corev1.Pod{}
-	if err := json.NewDecoder(r.Body).Decode(pod); err != nil {
-		k.answer(w, http.StatusBadRequest, &metav1.Status{Status: metav1.StatusFailure, Code: 400, Message: err.Error()})
-		return
+func (k *kube) create(r *http.Request) (string, error) {
+	pod, err := apiserver.Decode[*corev1.Pod](r)
+	if err != nil {
+		return "", err
 	}
 	k.mu.Lock()
 	pod.CreationTimestamp = metav1.Time{Time: k.clock}
@@ -169,20 +153,15 @@ func (k *kube) create(w http.ResponseWriter, r *http.Request) {
 	k.add(pod)
 	if k.fate == nil || k.fate(pod) {
 		if err := k.run(pod); err != nil {
-			k.answer(w, http.StatusBadRequest, &metav1.Status{Status: metav1.StatusFailure, Code: 400, Message: err.Error()})
-			return
+			return "", apierrors.NewBadRequest(err.Error())
 		}
 	}
 	if k.created != nil {
 		if code := k.created(r.Context()); code != 0 {
-			reason := map[int]metav1.StatusReason{
-				409: metav1.StatusReasonAlreadyExists, 500: metav1.StatusReasonInternalError, 504: metav1.StatusReasonTimeout,
-			}[code]
-			k.answer(w, code, &metav1.Status{TypeMeta: statusType, Status: metav1.StatusFailure, Code: int32(code), Reason: reason})
-			return
+			return "", apierrors.NewGenericServerResponse(code, r.Method, corev1.Resource("pods"), pod.Name, "", 0, false)
 		}
 	}
-	k.get(w, pod.Name)
+	return k.encode(pod), nil
 }
 
 // run does the kubelet's work: it starts the relay that the pod's arguments describe.
@@ -224,60 +203,54 @@ func (k *kube) run(pod *corev1.Pod) error {
 	return nil
 }
 
-func (k *kube) get(w http.ResponseWriter, name string) {
+func (k *kube) encode(pod *corev1.Pod) string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if pod := k.pods[name]; pod != nil {
-		k.answer(w, http.StatusOK, pod)
-		return
-	}
-	k.answer(w, http.StatusNotFound, notFound(name))
+	return apiserver.Encode(pod.DeepCopy())
 }
 
-func (k *kube) list(w http.ResponseWriter, r *http.Request) {
+func (k *kube) read(_ context.Context, q apiserver.Query) (pods []string, revision int64, err error) {
+	if q.Resource != "pods" || q.Namespace != metav1.NamespaceSystem {
+		return nil, 0, notFound(q.Resource)
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	list := &corev1.PodList{}
-	for _, pod := range k.pods {
-		wanted, err := labels.Parse(r.URL.Query().Get("labelSelector"))
-		if err == nil && wanted.Matches(labels.Set(pod.Labels)) {
-			list.Items = append(list.Items, *pod)
+	for name, pod := range k.pods {
+		if q.Name == "" || q.Name == name {
+			pods = append(pods, apiserver.Encode(pod.DeepCopy()))
 		}
 	}
-	k.answer(w, http.StatusOK, list)
+	return pods, 0, nil
 }
 
-func (k *kube) serveLog(w http.ResponseWriter, name string) {
+func (k *kube) readLog(r *http.Request) (string, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	r := k.running[name]
-	if r == nil {
-		k.answer(w, http.StatusNotFound, notFound(name))
-		return
+	name := r.PathValue("name")
+	running := k.running[name]
+	if running == nil {
+		return "", notFound(name)
 	}
-	line := r.log
 	if k.log != nil {
-		line = k.log(name, line)
+		return k.log(name, running.log), nil
 	}
-	_, _ = w.Write([]byte(line))
+	return running.log, nil
 }
 
-func (k *kube) remove(w http.ResponseWriter, r *http.Request, name string) {
+func (k *kube) remove(r *http.Request) (string, error) {
 	var options metav1.DeleteOptions
 	_ = json.NewDecoder(r.Body).Decode(&options)
+	name := r.PathValue("name")
 	k.mu.Lock()
 	pod := k.pods[name]
 	k.mu.Unlock()
 	switch {
 	case pod == nil:
-		k.answer(w, http.StatusNotFound, notFound(name))
-		return
+		return "", notFound(name)
 	case options.GracePeriodSeconds == nil || *options.GracePeriodSeconds > 0: // this kubelet never confirms a deletion
-		k.answer(w, http.StatusOK, &metav1.Status{Status: metav1.StatusSuccess})
-		return
+		return apiserver.Encode(&metav1.Status{Status: metav1.StatusSuccess}), nil
 	case options.Preconditions != nil && *options.Preconditions.UID != pod.UID:
-		k.answer(w, http.StatusConflict, &metav1.Status{Status: metav1.StatusFailure, Code: 409, Reason: metav1.StatusReasonConflict})
-		return
+		return "", apiserver.Error(http.StatusConflict, "it has another UID")
 	}
 	k.end(name, corev1.PodSucceeded)
 	forget := func() {
@@ -291,9 +264,5 @@ func (k *kube) remove(w http.ResponseWriter, r *http.Request, name string) {
 	} else {
 		forget()
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.answer(w, http.StatusOK, pod)
+	return k.encode(pod), nil
 }
-
-var statusType = metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}
