@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -15,8 +16,11 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
 )
@@ -46,8 +50,8 @@ func TestScripts(t *testing.T) {
 	for _, m := range cluster.Members {
 		endpoints = append(endpoints, m.Addr())
 	}
-	forbidding, empty := forbiddingAPI(t), emptyAPI(t)
-	guarded := httptest.NewTLSServer(http.HandlerFunc(emptyAnswer)) // a token is only sent over TLS
+	forbidding, empty := forbiddingAPI(t), apiserver.New().Start(t)
+	guarded := httptest.NewTLSServer(apiserver.New()) // a token is only sent over TLS
 	t.Cleanup(guarded.Close)
 	dead := etcdtest.FreeAddr(t)
 	var alone sync.RWMutex // defrag refuses while another script takes a snapshot
@@ -156,37 +160,16 @@ func write(t *testing.T, path string, data []byte) {
 
 // forbiddingAPI starts an API server that refuses every request, with the messages that RBAC gives.
 func forbiddingAPI(t *testing.T) string {
-	return serve(t, func(w http.ResponseWriter, r *http.Request) {
+	api := apiserver.New()
+	api.Refuse = func(r *http.Request) error {
 		resource, where := "pods", "at the cluster scope"
 		if parts := strings.Split(strings.Trim(r.URL.Path, "/"), "/"); len(parts) > 4 && parts[2] == "namespaces" {
-			resource, where = parts[4], `in the namespace \"`+parts[3]+`\"`
+			resource, where = parts[4], fmt.Sprintf("in the namespace %q", parts[3])
 		} else if len(parts) > 2 {
 			resource = parts[2]
 		}
-		w.WriteHeader(http.StatusForbidden)
-		_, _ = io.WriteString(w, `{"kind":"Status","apiVersion":"v1","status":"Failure","reason":"Forbidden","code":403,"details":{"kind":"`+resource+`"},`+
-			`"message":"`+resource+` is forbidden: User \"jane\" cannot list resource \"`+resource+`\" in API group \"\" `+where+`"}`)
-	})
-}
-
-// emptyAPI starts an API server that returns empty lists.
-func emptyAPI(t *testing.T) string { return serve(t, emptyAnswer) }
-
-func emptyAnswer(w http.ResponseWriter, r *http.Request) {
-	kind := "PodList"
-	if strings.HasSuffix(r.URL.Path, "/nodes") {
-		kind = "NodeList"
+		reason := fmt.Errorf(`User "jane" cannot list resource %q in API group "" %s`, resource, where) //nolint:revive,staticcheck // RBAC's words
+		return apierrors.NewForbidden(schema.GroupResource{Resource: resource}, "", reason)
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_, _ = io.WriteString(w, `{"kind":"`+kind+`","apiVersion":"v1","metadata":{},"items":[]}`)
-}
-
-func serve(t *testing.T, answer http.HandlerFunc) string {
-	t.Helper()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		answer(w, r)
-	}))
-	t.Cleanup(server.Close)
-	return server.URL
+	return api.Start(t)
 }
