@@ -1,9 +1,7 @@
 package cmd
 
 import (
-	"cmp"
 	"encoding/json"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -14,11 +12,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // status, health and defrag agree on whether the agent's backup works.
@@ -78,31 +75,13 @@ func runningPod(name string, labels map[string]string, spec corev1.PodSpec) core
 
 // servePods starts an API server that lists pods and forwards their ports to loopback. It returns the flag that points to it.
 func servePods(t *testing.T, pods ...corev1.Pod) []string {
-	list := func(w http.ResponseWriter, r *http.Request) {
-		selector, _ := labels.Parse(r.URL.Query().Get("labelSelector"))
-		found := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}
-		for _, pod := range pods {
-			if cmp.Or(r.PathValue("namespace"), pod.Namespace) == pod.Namespace && selector.Matches(labels.Set(pod.Labels)) {
-				found.Items = append(found.Items, pod)
-			}
-		}
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(found)
+	api := apiserver.New(`{apiVersion: v1, kind: Node, metadata: {name: node0, labels: {node-role.kubernetes.io/control-plane: ""}}}`)
+	for _, pod := range pods {
+		api.Add(apiserver.Encode(&pod))
 	}
-	mux := http.NewServeMux()
-	mux.HandleFunc("/api/v1/pods", list)
-	mux.HandleFunc("/api/v1/namespaces/{namespace}/pods", list)
-	mux.HandleFunc("/api/v1/namespaces/kube-system/pods/{pod}/portforward", forwardPorts)
-	mux.HandleFunc("/api/v1/nodes/node0", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node0", "labels": {"node-role.kubernetes.io/control-plane": ""}}}`)
-	})
-	server := httptest.NewServer(mux)
-	t.Cleanup(server.Close)
-	return []string{"--server", server.URL, "--cache-dir", t.TempDir()}
+	api.ForwardPorts(apiserver.Loopback)
+	return []string{"--server", api.Start(t), "--cache-dir", t.TempDir()}
 }
-
-var forwardPorts = clitest.ForwardPorts(func(port int) int { return port })
 
 // Only a fault in the node files degrades the backup, and status doesn't fail even then.
 func TestCommandsKnowTheNodeFiles(t *testing.T) {

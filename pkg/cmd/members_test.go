@@ -3,9 +3,6 @@ package cmd
 import (
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -18,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // One follower gets changes that raft knows nothing of. It is the first endpoint, so it would be read first.
@@ -145,15 +143,8 @@ func TestClustersThatShareAnEtcd(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	beta := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		if now, err := client.Get(r.Context(), "any"); err == nil && r.URL.Path == "/api/v1/namespaces" {
-			_, _ = fmt.Fprintf(w, `{"apiVersion":"v1","kind":"NamespaceList","metadata":{"resourceVersion":"%d"}}`, now.Header.Revision)
-			return
-		}
-		_, _ = io.WriteString(w, namespace("kube-system", "/registry/beta"))
-	}))
-	defer beta.Close()
+	beta := apiserver.New(namespace("kube-system", "/registry/beta"))
+	clitest.AnswerRevision(beta, client)
 	reach := []string{"--kubeconfig", os.DevNull, "--endpoints", cluster.Members[0].ClientURL}
 	for _, test := range []struct {
 		flags string
@@ -161,7 +152,7 @@ func TestClustersThatShareAnEtcd(t *testing.T) {
 		back  string
 	}{
 		{"", cli.ExitUsage, "[]"},
-		{"--server " + beta.URL, 0, "[/registry/beta]"},
+		{"--server " + beta.Start(t), 0, "[/registry/beta]"},
 		{"--etcd-prefix tenants/gamma/", 0, "[/registry/beta /tenants/gamma]"},
 	} {
 		code, stdout, stderr := upkeep(t.Context(), "undelete cm/settings --yes --wait 0 "+test.flags, reach)

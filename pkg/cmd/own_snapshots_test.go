@@ -7,9 +7,6 @@ import (
 	"compress/gzip"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
@@ -31,24 +29,12 @@ func k3sWithSnapshots(t *testing.T, endpoint, bucket string) []string {
 	args := fmt.Sprintf(`["server","--etcd-s3-endpoint",%q,"--etcd-s3-bucket",%q,"--etcd-s3-insecure"]`, endpoint, bucket)
 	node := fmt.Sprintf(`{"kind": "Node", "apiVersion": "v1", "metadata": {"name": "node0", "labels": {"node-role.kubernetes.io/etcd": "true"}, "annotations": {"k3s.io/node-args": %q}},
 		"status": {"conditions": [{"type": "Ready", "status": "True"}]}}`, args)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		page := `{"items": []}`
-		switch filepath.Base(r.URL.Path) {
-		case "node0":
-			page = node
-		case "nodes":
-			page = `{"items": [` + node + `]}`
-		case "etcdsnapshotfiles":
-			page = `{"items": [` + strings.Join([]string{
-				object("up-node0-1767096000.zip", "s3://"+bucket, true), object("disk-node0-1767096000", folder, true),
-				object("failed-node0-1767096000", folder, false), object("odd-node0-1767096000", "file:///root", true),
-			}, ",") + `]}`
-		}
-		_, _ = io.WriteString(w, page)
-	}))
-	t.Cleanup(server.Close)
-	return []string{"--kubeconfig", os.DevNull, "--server", server.URL}
+	api := apiserver.New(node)
+	api.Page("/apis/k3s.cattle.io/v1/etcdsnapshotfiles", `{"items": [`+strings.Join([]string{
+		object("up-node0-1767096000.zip", "s3://"+bucket, true), object("disk-node0-1767096000", folder, true),
+		object("failed-node0-1767096000", folder, false), object("odd-node0-1767096000", "file:///root", true),
+	}, ",")+`]}`)
+	return []string{"--kubeconfig", os.DevNull, "--server", api.Start(t)}
 }
 
 func TestOwnSnapshotsAreSources(t *testing.T) {
@@ -127,17 +113,9 @@ func TestSnapshotsOnANode(t *testing.T) {
 func TestAgentNamesTheWayOfTalosAndK0s(t *testing.T) {
 	t.Parallel()
 	for info, says := range map[string]string{`"osImage": "Talos (v1.11.0)"`: "talos-backup", `"kubeletVersion": "v1.35.1+k0s"`: "backup --follow --on-node"} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			items := ""
-			if r.URL.Path == "/api/v1/nodes" {
-				items = `{"metadata": {"name": "node0"}, "status": {"nodeInfo": {` + info + `}}}`
-			}
-			_, _ = io.WriteString(w, `{"items": [`+items+`]}`)
-		}))
-		t.Cleanup(server.Close)
+		server := apiserver.New(`{apiVersion: v1, kind: Node, metadata: {name: node0}, status: {nodeInfo: {` + info + `}}}`).Start(t)
 		for _, line := range []string{"agent install s3://bucket/etcd", "agent status"} {
-			if code, _, errOut := upkeep(t.Context(), line, []string{"--kubeconfig", os.DevNull, "--server", server.URL}); code != 4 || !strings.Contains(errOut, says) {
+			if code, _, errOut := upkeep(t.Context(), line, []string{"--kubeconfig", os.DevNull, "--server", server}); code != 4 || !strings.Contains(errOut, says) {
 				t.Errorf("%s: exit code %d, want %q:\n%s", line, code, says, errOut)
 			}
 		}

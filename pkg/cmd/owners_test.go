@@ -1,8 +1,6 @@
 package cmd
 
 import (
-	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -13,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 var kubeadmsWords = regexp.MustCompile(`kubeadm|/etc/kubernetes|crictl|%!|''`)
@@ -64,17 +63,9 @@ func TestTalosAndK0sGetTheirOwnLines(t *testing.T) {
 		`{"osImage":"Talos (v1.11.0)"}`:    {"patch machineconfig", "etcd remove-member"},
 		`{"kubeletVersion":"v1.34.1+k0s"}`: {"extraArgs in /etc/k0s/k0s.yaml", "k0s etcd leave"},
 	} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			answer := `{"apiVersion":"v1","kind":"PodList"}`
-			if r.URL.Path == "/api/v1/nodes" {
-				answer = `{"apiVersion":"v1","kind":"NodeList","items":[{"metadata":{"name":"a"},"status":{"nodeInfo":` + info + `}}]}`
-			}
-			_, _ = w.Write([]byte(answer))
-		}))
-		t.Cleanup(server.Close)
-		wantOwnWords(t, "tune --apply --set max-wals=9", []string{"--server", server.URL}, cli.ExitNotFound, wants[0])
-		wantOwnWords(t, "member replace a", []string{"--server", server.URL}, cli.ExitNotFound, wants[1])
+		server := apiserver.New(`{"apiVersion":"v1","kind":"Node","metadata":{"name":"a"},"status":{"nodeInfo":` + info + `}}`).Start(t)
+		wantOwnWords(t, "tune --apply --set max-wals=9", []string{"--server", server}, cli.ExitNotFound, wants[0])
+		wantOwnWords(t, "member replace a", []string{"--server", server}, cli.ExitNotFound, wants[1])
 	}
 }
 

@@ -3,9 +3,7 @@ package cmd
 import (
 	"context"
 	"fmt"
-	"io"
 	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 func TestHistoryOfANamespace(t *testing.T) {
@@ -104,25 +103,17 @@ func TestRevertOtherCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	api := http.NewServeMux()
-	for path, answer := range map[string]string{
-		"/api":                           `{"kind": "APIVersions", "versions": ["v1"]}`,
-		"/apis":                          `{"kind": "APIGroupList", "apiVersion": "v1", "groups": []}`,
-		"/api/v1":                        `{"kind": "APIResourceList", "groupVersion": "v1", "resources": [{"name": "namespaces", "kind": "Namespace", "verbs": ["get", "update"]}]}`,
-		"/api/v1/namespaces/kube-system": `{"kind": "Namespace", "apiVersion": "v1", "metadata": {"name": "kube-system", "uid": "ours"}}`,
-		"/api/v1/namespaces/shop":        `{"kind": "Namespace", "apiVersion": "v1", "metadata": {"name": "shop", "uid": "ours", "labels": {"team": "web"}}}`,
-	} {
-		api.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
-			if r.Method != http.MethodGet {
-				t.Errorf("%s %s", r.Method, path)
-			}
-			w.Header().Set("Content-Type", "application/json")
-			_, _ = io.WriteString(w, answer)
-		})
+	api := apiserver.New(
+		`{apiVersion: v1, kind: Namespace, metadata: {name: kube-system, uid: ours}}`,
+		`{apiVersion: v1, kind: Namespace, metadata: {name: shop, uid: ours, labels: {team: web}}}`,
+	)
+	api.Refuse = func(r *http.Request) error {
+		if r.Method != http.MethodGet {
+			t.Errorf("%s %s", r.Method, r.URL.Path)
+		}
+		return nil
 	}
-	server := httptest.NewServer(api)
-	defer server.Close()
-	code, out, stderr := upkeep(t.Context(), "revert ns/shop --at 3 --yes --cache-dir "+t.TempDir()+" --server "+server.URL, reach)
+	code, out, stderr := upkeep(t.Context(), "revert ns/shop --at 3 --yes --cache-dir "+t.TempDir()+" --server "+api.Start(t), reach)
 	if code != cli.ExitError || !strings.Contains(stderr, "this etcd is not that of your kubeconfig's cluster") {
 		t.Errorf("code %d\n%s%s", code, out, stderr)
 	}

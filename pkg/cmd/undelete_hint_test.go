@@ -1,9 +1,6 @@
 package cmd
 
 import (
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -14,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 func TestRevertLeadsToUndelete(t *testing.T) {
@@ -21,20 +19,8 @@ func TestRevertLeadsToUndelete(t *testing.T) {
 	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	shop := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop"}}
 	etcdtest.Put(t, cluster.Open(cluster.Leader()).Raw(), "/registry/namespaces/shop", string(registrytest.Stored(t, shop)))
-	api := http.NewServeMux()
-	for path, answer := range map[string]string{
-		"/api":    `{"kind": "APIVersions", "versions": ["v1"]}`,
-		"/apis":   `{"kind": "APIGroupList", "apiVersion": "v1", "groups": []}`,
-		"/api/v1": `{"kind": "APIResourceList", "groupVersion": "v1", "resources": [{"name": "namespaces", "kind": "Namespace", "verbs": ["get"]}]}`,
-	} {
-		api.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			_, _ = io.WriteString(w, answer)
-		})
-	}
-	server := httptest.NewServer(api)
-	defer server.Close()
-	code, _, stderr := upkeep(t.Context(), "revert ns/shop --at 2 --overrule other-cluster --yes --cache-dir "+t.TempDir()+" --server "+server.URL, reach)
+	server := apiserver.New().Start(t)
+	code, _, stderr := upkeep(t.Context(), "revert ns/shop --at 2 --overrule other-cluster --yes --cache-dir "+t.TempDir()+" --server "+server, reach)
 	if code != cli.ExitError || !strings.Contains(stderr, "kubectl etcd undelete namespaces/shop --") {
 		t.Errorf("code %d\n%s", code, stderr)
 	}

@@ -11,13 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/remotecommand"
-	"k8s.io/streaming/pkg/httpstream"
-	"k8s.io/streaming/pkg/httpstream/spdy"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 )
 
@@ -57,10 +52,10 @@ func (w *World) runEtcdctl(out http.ResponseWriter, r *http.Request) {
 		return slices.Contains([]string{"--endpoints", "--cacert", "--cert", "--key"}, name)
 	})
 	args = append([]string{"--endpoints=" + w.Etcd.Members[at].ClientURL, "--dial-timeout=30s"}, args...)
-	serveExec(out, r, func(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) bool {
+	apiserver.Exec(out, r, func(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) int {
 		c := exec.CommandContext(ctx, w.etcdctl, args...)
 		c.Stdin, c.Stdout, c.Stderr, c.Env = stdin, stdout, stderr, []string{"GOMAXPROCS=1"}
-		return c.Run() == nil
+		return exitCode(c.Run() == nil)
 	})
 }
 
@@ -82,50 +77,17 @@ func failExec(w http.ResponseWriter, r *http.Request, f fault) {
 		apiProtocol().fail(w, r, f)
 		return
 	}
-	serveExec(w, r, func(_ context.Context, _ io.Reader, _, stderr io.Writer) bool {
+	apiserver.Exec(w, r, func(_ context.Context, _ io.Reader, _, stderr io.Writer) int {
 		if f == late {
 			_, _ = fmt.Fprintln(stderr, "Error:", context.DeadlineExceeded) // the client may be gone
 		}
-		return f == empty
+		return exitCode(f == empty)
 	})
 }
 
-// serveExec answers as a kubelet does. run is the container's command, and reports whether it has succeeded.
-func serveExec(w http.ResponseWriter, r *http.Request, run func(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) bool) {
-	if _, err := httpstream.Handshake(r, w, []string{remotecommand.StreamProtocolV4Name}); err != nil {
-		return // Handshake has answered
+func exitCode(succeeded bool) int {
+	if succeeded {
+		return 0
 	}
-	opened := make(chan httpstream.Stream, 4)
-	conn := spdy.NewResponseUpgrader().UpgradeResponse(w, r, func(s httpstream.Stream, replied <-chan struct{}) error {
-		go func() { <-replied; opened <- s }()
-		return nil
-	})
-	if conn == nil {
-		return
-	}
-	defer conn.Close() //nolint:errcheck // the client has closed it
-	ctx, cancel := context.WithCancel(context.Background())
-	go func() { <-conn.CloseChan(); cancel() }()
-	streams, wanted := map[string]httpstream.Stream{}, 3
-	if r.URL.Query().Get("stdin") == "true" {
-		wanted++
-	}
-	for len(streams) < wanted {
-		select {
-		case s := <-opened:
-			streams[s.Headers().Get(corev1.StreamType)] = s
-		case <-ctx.Done():
-			return
-		}
-	}
-	status := &metav1.Status{Status: metav1.StatusSuccess}
-	if !run(ctx, streams[corev1.StreamTypeStdin], streams[corev1.StreamTypeStdout], streams[corev1.StreamTypeStderr]) {
-		status.Status, status.Reason = metav1.StatusFailure, remotecommand.NonZeroExitCodeReason
-		status.Details = &metav1.StatusDetails{Causes: []metav1.StatusCause{{Type: remotecommand.ExitCodeCauseType, Message: "1"}}}
-	}
-	_, _ = io.WriteString(streams[corev1.StreamTypeError], encode(status)) // the client may be gone
-	for _, s := range streams {
-		_ = s.Close()
-	}
-	<-ctx.Done()
+	return 1
 }

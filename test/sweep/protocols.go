@@ -19,12 +19,14 @@ import (
 	"google.golang.org/protobuf/proto"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 func apiProtocol() protocol {
 	return protocol{describe: describeAPI, fail: func(w http.ResponseWriter, _ *http.Request, f fault) {
 		if f != empty {
-			answerError(w, map[fault]*apierrors.StatusError{
+			apiserver.Fail(w, map[fault]*apierrors.StatusError{
 				refused:   apierrors.NewServiceUnavailable(cause),
 				forbidden: apierrors.NewForbidden(schema.GroupResource{}, "", errors.New(cause)),
 				late:      apierrors.NewTimeoutError(cause, 0),

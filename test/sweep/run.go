@@ -6,20 +6,20 @@ import (
 	"io"
 	"log"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
-	"net/netip"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // runLimit is when a command counts as hanging.
@@ -69,28 +69,28 @@ func (w *World) serve(g *gate, dir, bucket string) (words *strings.Replacer, sto
 	both.SetUnencryptedHTTP2(true)
 	http2.SetUnencryptedHTTP2(true)
 	var servers []*http.Server
-	listen := func(h http.Handler) (string, int) {
+	listen := func(h http.Handler) (url, port string) {
 		s := httptest.NewUnstartedServer(h)
 		s.Config.Protocols, s.Config.ErrorLog = &both, log.New(io.Discard, "", 0)
 		s.Start()
 		servers = append(servers, s.Config)
-		return s.URL, s.Listener.Addr().(*net.TCPAddr).Port
+		return s.URL, portOf(s.Listener.Addr().String())
 	}
-	api, calls := apiServer{etcd: w.Served.server(), ports: map[int]int{}}, &http.Transport{Protocols: &http2}
+	api, calls := apiServer{etcd: w.Served.server(), ports: map[string]string{}}, &http.Transport{Protocols: &http2}
 	var first string
 	for _, m := range slices.Backward(w.Etcd.Members) {
 		if m.Server != nil {
-			first, api.ports[int(netip.MustParseAddrPort(m.Addr()).Port())] = listen(w.member(g, m.Addr(), calls))
+			first, api.ports[portOf(m.Addr())] = listen(w.member(g, m.Addr(), calls))
 		}
 	}
-	_, api.ports[agent.DefaultPort] = listen(g.before(pageProtocol("agent"), http.HandlerFunc(w.serveAgent)))
+	_, api.ports[strconv.Itoa(agent.DefaultPort)] = listen(g.before(pageProtocol("agent"), http.HandlerFunc(w.serveAgent)))
 	store := *w.sweep.store
 	store.Bucket = filepath.Base(bucket)
 	store.Endpoint, _ = listen(g.before(storeProtocol(filesIn(bucket)), store.Handler()))
 	api.words = strings.NewReplacer("{store}", store.URL("etcd"))
 	kubernetes := http.NewServeMux()
 	kubernetes.Handle("/", g.before(apiProtocol(), api.handler()))
-	kubernetes.Handle("/api/v1/namespaces/{namespace}/pods/{name}/exec", w.execHandler(g))
+	kubernetes.Handle(apiserver.Pod+"/exec", w.execHandler(g))
 	apiURL, _ := listen(kubernetes)
 	words = strings.NewReplacer("{etcd}", first, "{store}", store.URL("etcd"), "{dir}", dir, "{folder}", filepath.Join(bucket, "etcd"),
 		"{snapshot}", store.URL("old.db"),
@@ -101,6 +101,11 @@ func (w *World) serve(g *gate, dir, bucket string) (words *strings.Replacer, sto
 		}
 		calls.CloseIdleConnections()
 	}
+}
+
+func portOf(address string) string {
+	_, port, _ := strings.Cut(address, ":")
+	return port
 }
 
 // member returns the client port of a member.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // UID is that of the namespace kube-system in a new [World].
@@ -84,7 +85,7 @@ func (w *World) AddMember(m *etcdtest.Member) {
 		w.Put(pod)
 		if m.Name == "a" {
 			pod.Name = pod.Spec.Containers[0].Name
-			w.Write("node/etc/kubernetes/manifests/"+pod.Name+".yaml", []byte(strings.ReplaceAll(encode(pod), m.ClientURL, "{etcd}")))
+			w.Write("node/etc/kubernetes/manifests/"+pod.Name+".yaml", []byte(strings.ReplaceAll(apiserver.Encode(pod), m.ClientURL, "{etcd}")))
 		}
 	}
 }
@@ -139,7 +140,7 @@ func (w *World) server() *etcdserver.EtcdServer { return w.Etcd.Members[0].Serve
 func (w *World) Put(o Object) { must(w.T, put(w.T.Context(), w.server(), o)) }
 
 func put(ctx context.Context, etcd *etcdserver.EtcdServer, o Object) error {
-	value := encode(o)
+	value := apiserver.Encode(o)
 	resource, _ := meta.UnsafeGuessKindToResource(o.GetObjectKind().GroupVersionKind())
 	_, err := etcd.Put(ctx, &pb.PutRequest{Key: []byte(keyOf(resource.Resource, o.GetNamespace(), o.GetName())), Value: []byte(value)})
 	if set, ok := o.(*appsv1.DaemonSet); ok && err == nil {

@@ -5,12 +5,10 @@ package tuning
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,16 +17,14 @@ import (
 	"testing"
 	"time"
 
+	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
-	"k8s.io/streaming/pkg/httpstream"
-	"k8s.io/streaming/pkg/httpstream/spdy"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/process"
 )
@@ -53,7 +49,7 @@ func must(t *testing.T, err error) {
 
 func start(t *testing.T, programs string, rtt time.Duration) *world {
 	dir, ca := t.TempDir(), certs.NewAuthority("etcd")
-	w, pair := &world{t: t, programs: programs, kubeconfig: dir + "/kubeconfig"}, ca.Issue(certs.Leaf{CommonName: "etcd"})
+	w, pair := &world{t: t, programs: programs}, ca.Issue(certs.Leaf{CommonName: "etcd"})
 	for name, content := range map[string][]byte{"ca.crt": ca.CertPEM, "server.crt": pair.CertPEM, "server.key": pair.KeyPEM} {
 		must(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	}
@@ -86,10 +82,7 @@ func start(t *testing.T, programs string, rtt time.Duration) *world {
 	for i, p := range started {
 		must(t, p.Until(t.Context(), func(ctx context.Context) error { return process.Answers(ctx, ready[i]) }))
 	}
-	server := httptest.NewServer(w.api())
-	t.Cleanup(server.Close)
-	must(t, os.WriteFile(w.kubeconfig, fmt.Appendf(nil, `{"apiVersion": "v1", "kind": "Config", "current-context": "c",
-		"contexts": [{"name": "c", "context": {"cluster": "c"}}], "clusters": [{"name": "c", "cluster": {"server": %q}}]}`, server.URL), 0o600))
+	w.kubeconfig = apiserver.Kubeconfig(t, "c", w.api().Start(t))
 	return w
 }
 
@@ -119,70 +112,46 @@ func (w *world) addNode(name, client, certificates string, argv []string) {
 	})
 }
 
-func (w *world) api() http.Handler {
-	const pods = "/api/v1/namespaces/{namespace}/pods"
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+pods, func(out http.ResponseWriter, r *http.Request) {
-		var list corev1.PodList
-		selector, err := labels.Parse(r.FormValue("labelSelector"))
-		for _, pod := range w.pods {
-			exists := w.agents.Load() || !strings.HasPrefix(pod.Name, "agent")
-			if err == nil && exists && pod.Namespace == r.PathValue("namespace") && selector.Matches(labels.Set(pod.Labels)) {
-				list.Items = append(list.Items, pod)
-			}
+func (w *world) api() *apiserver.Server {
+	api := apiserver.New()
+	api.Read, api.NoWebSocket = w.read, true
+	api.Handle("POST /api/v1/namespaces/{namespace}/pods", func(http.ResponseWriter, *http.Request) { w.t.Error("a pod was created") })
+	api.ReviewAccess(func(*authorizationv1.ResourceAttributes) bool { return true })
+	api.ForwardPorts(apiserver.Loopback)
+	api.Handle(apiserver.Pod+"/exec", w.exec)
+	return api
+}
+
+func (w *world) read(_ context.Context, q apiserver.Query) (found []string, revision int64, err error) {
+	for _, pod := range w.pods {
+		exists := w.agents.Load() || !strings.HasPrefix(pod.Name, "agent")
+		if exists && q == (apiserver.Query{Resource: "pods", Namespace: pod.Namespace}) {
+			found = append(found, apiserver.Encode(&pod))
 		}
-		_ = json.NewEncoder(out).Encode(list)
-	})
-	for _, list := range []string{"/api/v1/{resource}", "/api/v1/namespaces/{namespace}/{resource}"} {
-		mux.HandleFunc("GET "+list, func(out http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(out, "{}") })
 	}
-	mux.HandleFunc("POST "+pods, func(http.ResponseWriter, *http.Request) { w.t.Error("a pod was created") })
-	mux.HandleFunc("GET /api/v1/nodes", func(out http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(out).Encode(w.nodes) })
 	for _, node := range w.nodes.Items {
-		mux.HandleFunc("GET /api/v1/nodes/"+node.Name, func(out http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(out).Encode(node) })
+		if q.Resource == "nodes" && (q.Name == "" || q.Name == node.Name) {
+			found = append(found, apiserver.Encode(&node))
+		}
 	}
-	mux.HandleFunc("/apis/authorization.k8s.io/", func(out http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(out, `{"status": {"allowed": true}}`)
-	})
-	mux.Handle(pods+"/{name}/portforward", clitest.ForwardPorts(func(port int) int { return port }))
-	mux.HandleFunc(pods+"/{name}/exec", w.exec)
-	return http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
-		out.Header().Set("Content-Type", "application/json")
-		mux.ServeHTTP(out, r)
-	})
+	return found, 0, nil
 }
 
 // exec runs the real etcdctl in etcd's pod, and the program in an agent's.
 func (w *world) exec(out http.ResponseWriter, r *http.Request) {
-	if _, err := httpstream.Handshake(r, out, []string{"v4.channel.k8s.io"}); err != nil {
-		return
-	}
-	opened, streams := make(chan httpstream.Stream, 4), map[string]httpstream.Stream{}
-	conn := spdy.NewResponseUpgrader().UpgradeResponse(out, r, func(s httpstream.Stream, replied <-chan struct{}) error {
-		go func() { <-replied; opened <- s }()
-		return nil
+	argv := r.URL.Query()["command"]
+	apiserver.Exec(out, r, func(_ context.Context, _ io.Reader, stdout, stderr io.Writer) int {
+		if argv[0] != "etcdctl" {
+			cmd.Main(w.t.Context(), argv[1:], genericiooptions.IOStreams{Out: stdout, ErrOut: stderr})
+			return 0
+		}
+		etcdctl := exec.CommandContext(w.t.Context(), filepath.Join(w.programs, "etcdctl"), argv[1:]...)
+		etcdctl.Stdout, etcdctl.Stderr = stdout, stderr
+		if etcdctl.Run() != nil {
+			return 1
+		}
+		return 0
 	})
-	if conn == nil {
-		return
-	}
-	defer conn.Close()
-	for streams["error"] == nil || streams["stdout"] == nil || streams["stderr"] == nil {
-		s := <-opened
-		streams[s.Headers().Get(corev1.StreamType)] = s
-	}
-	status, argv := `{"status": "Success"}`, r.URL.Query()["command"]
-	etcdctl := exec.CommandContext(w.t.Context(), filepath.Join(w.programs, "etcdctl"), argv[1:]...)
-	etcdctl.Stdout, etcdctl.Stderr = streams["stdout"], streams["stderr"]
-	if argv[0] != "etcdctl" {
-		cmd.Main(w.t.Context(), argv[1:], genericiooptions.IOStreams{Out: streams["stdout"], ErrOut: streams["stderr"]})
-	} else if etcdctl.Run() != nil {
-		status = `{"status": "Failure", "reason": "NonZeroExitCode", "details": {"causes": [{"reason": "ExitCode", "message": "1"}]}}`
-	}
-	_, _ = io.WriteString(streams["error"], status)
-	for _, s := range streams {
-		_ = s.Close()
-	}
-	<-conn.CloseChan()
 }
 
 // delayed returns a port that leads to target, a round trip away.

@@ -1,11 +1,6 @@
 package agent
 
 import (
-	"io"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"strings"
 	"testing"
 
@@ -52,23 +47,14 @@ func TestInstallChecksUnusedFlags(t *testing.T) {
 
 func TestManifestChecksClusterUID(t *testing.T) {
 	withoutUID := clitest.APIServer(t, "kubeadm")[1]
-	behind, err := url.Parse(withoutUID)
-	if err != nil {
-		t.Fatal(err)
-	}
-	mux := http.NewServeMux()
-	mux.Handle("/", httputil.NewSingleHostReverseProxy(behind))
-	mux.HandleFunc("/api/v1/namespaces/kube-system", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, `{"apiVersion":"v1","kind":"Namespace","metadata":{"uid":"ours"}}`)
-	})
-	server := httptest.NewServer(mux)
-	defer server.Close()
+	api := clitest.Cluster(t, "kubeadm")
+	api.Add(`{apiVersion: v1, kind: Namespace, metadata: {name: kube-system, uid: ours}}`)
+	withUID := api.Start(t)
 	for _, mode := range []string{"--defrag", "--archive /mnt --archive-name a --no-encryption"} {
 		for flags, want := range map[string]string{
-			"--cluster-uid ours --server " + server.URL:  "",
-			"--cluster-uid other --server " + server.URL: "this is another cluster",
-			"--cluster-uid ours --server " + withoutUID:  "can't be checked",
+			"--cluster-uid ours --server " + withUID:    "",
+			"--cluster-uid other --server " + withUID:   "this is another cluster",
+			"--cluster-uid ours --server " + withoutUID: "can't be checked",
 		} {
 			s, out, errOut := clitest.NewSession(nil)
 			code := s.Execute(t.Context(), cli.NewRoot(s, NewAgentCommand(s)), strings.Fields("agent manifest --image i "+mode+" "+flags))

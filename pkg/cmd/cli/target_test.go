@@ -2,10 +2,7 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"log/slog"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +13,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 func TestFlagsAndVariablesAreCombined(t *testing.T) {
@@ -90,18 +88,15 @@ func TestLogin(t *testing.T) {
 // However much is logged, a Secret's content is not.
 func TestLogHoldsNoSecret(t *testing.T) {
 	const key = "VEhFLUtFWQ=="
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, `{"apiVersion":"v1","kind":"Secret","metadata":{"name":"s"},"data":{"tls.key":"`+key+`"}}`)
-	}))
-	defer server.Close()
+	api := apiserver.New()
+	api.Page("/api/v1/namespaces/x/secrets/s", `{"apiVersion":"v1","kind":"Secret","metadata":{"name":"s"},"data":{"tls.key":"`+key+`"}}`)
 	s, _, errOut := testSession(nil)
 	s.Verbosity, s.Bridge = 10, bridgeKlog
 	if err := s.Complete(); err != nil {
 		t.Fatal(err)
 	}
 	defer bridgeKlog(slog.New(slog.DiscardHandler), 0)
-	client, err := kubernetes.NewForConfig(&rest.Config{Host: server.URL, ContentConfig: rest.ContentConfig{ContentType: "application/json"}})
+	client, err := kubernetes.NewForConfig(&rest.Config{Host: api.Start(t), ContentConfig: rest.ContentConfig{ContentType: "application/json"}})
 	if err != nil {
 		t.Fatal(err)
 	}

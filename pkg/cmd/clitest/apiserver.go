@@ -1,100 +1,47 @@
 package clitest
 
 import (
-	"encoding/json"
 	"errors"
-	"io"
-	"maps"
 	"net/http"
-	"net/http/httptest"
 	"os"
-	"slices"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
-// APIServer starts an API server for one of discover's test clusters, and returns the flag that
-// points to it. It serves pods and nodes, except the lost ones, and refuses all access into pods.
+// APIServer starts the API server of [Cluster] without the lost nodes, and returns the flag that points to it.
 func APIServer(t *testing.T, name string, lost ...string) []string {
 	t.Helper()
-	file, err := os.Open(inModule(t, "pkg/discover/testdata/"+name+"/cluster.yaml"))
+	api := Cluster(t, name)
+	api.Remove(apiserver.Nodes, lost...)
+	return []string{"--server", api.Start(t)}
+}
+
+// Cluster returns an API server for one of discover's test clusters. It serves pods and nodes, and refuses all access into pods.
+func Cluster(t *testing.T, name string) *apiserver.Server {
+	t.Helper()
+	objects, err := os.ReadFile(inModule(t, "pkg/discover/testdata/"+name+"/cluster.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer file.Close()
-	var pods []unstructured.Unstructured
-	nodes := map[string]unstructured.Unstructured{}
-	for objects := utilyaml.NewYAMLOrJSONDecoder(file, 4096); ; {
-		var object unstructured.Unstructured
-		if err := objects.Decode(&object.Object); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			t.Fatal(err)
-		}
-		switch object.GetKind() {
-		case "Pod":
-			pods = append(pods, object)
-		case "Node":
-			nodes[object.GetName()] = object
-		}
-	}
-	for _, node := range lost {
-		delete(nodes, node)
-	}
-	answer := func(w http.ResponseWriter, code int, object any) {
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(code)
-		_ = json.NewEncoder(w).Encode(object)
-	}
-	resource := schema.GroupResource{Resource: "pods"}
-	list := func(w http.ResponseWriter, r *http.Request) {
-		selector, err := labels.Parse(r.URL.Query().Get("labelSelector"))
+	api := apiserver.New(string(objects))
+	api.Answer(apiserver.Pod+"/{way}", func(r *http.Request) (string, error) {
+		return "", apierrors.NewForbidden(schema.GroupResource{Resource: "pods"}, r.PathValue("name"), errors.New("nobody gets in"))
+	})
+	return api
+}
+
+// AnswerRevision lets an API server list no namespaces, at the revision of an etcd. That shows a command that the two belong together.
+func AnswerRevision(api *apiserver.Server, etcd clientv3.KV) {
+	api.Answer("GET /api/v1/namespaces", func(r *http.Request) (string, error) {
+		now, err := etcd.Get(r.Context(), "any")
 		if err != nil {
-			t.Error(err)
+			return "", err
 		}
-		found := unstructured.UnstructuredList{Object: map[string]any{"apiVersion": "v1", "kind": "PodList"}}
-		for _, pod := range pods {
-			if namespace := r.PathValue("namespace"); (namespace == "" || namespace == pod.GetNamespace()) && selector.Matches(labels.Set(pod.GetLabels())) {
-				found.Items = append(found.Items, pod)
-			}
-		}
-		answer(w, http.StatusOK, found.UnstructuredContent())
-	}
-	mux := http.NewServeMux()
-	mux.HandleFunc("/api/v1/pods", list)
-	mux.HandleFunc("/api/v1/namespaces/{namespace}/pods", list)
-	mux.HandleFunc("/api/v1/namespaces/{namespace}/pods/{pod}/{way}", func(w http.ResponseWriter, r *http.Request) {
-		answer(w, http.StatusForbidden, apierrors.NewForbidden(resource, r.PathValue("pod"), errors.New("nobody gets in")).Status())
+		return apiserver.Namespaces.List(now.Header.Revision), nil
 	})
-	mux.HandleFunc("/api/v1/nodes", func(w http.ResponseWriter, r *http.Request) {
-		selector, err := labels.Parse(r.URL.Query().Get("labelSelector"))
-		if err != nil {
-			t.Error(err)
-		}
-		found := unstructured.UnstructuredList{Object: map[string]any{"apiVersion": "v1", "kind": "NodeList"}}
-		for _, name := range slices.Sorted(maps.Keys(nodes)) {
-			if node := nodes[name]; selector.Matches(labels.Set(node.GetLabels())) {
-				found.Items = append(found.Items, node)
-			}
-		}
-		answer(w, http.StatusOK, found.UnstructuredContent())
-	})
-	mux.HandleFunc("/api/v1/nodes/{node}", func(w http.ResponseWriter, r *http.Request) {
-		if node, ok := nodes[r.PathValue("node")]; ok {
-			answer(w, http.StatusOK, node.Object)
-			return
-		}
-		answer(w, http.StatusNotFound, apierrors.NewNotFound(schema.GroupResource{Resource: "nodes"}, r.PathValue("node")).Status())
-	})
-	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusNotFound, apierrors.NewNotFound(resource, "x").Status())
-	})
-	server := httptest.NewServer(mux)
-	t.Cleanup(server.Close)
-	return []string{"--server", server.URL}
 }

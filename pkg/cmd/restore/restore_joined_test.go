@@ -1,9 +1,6 @@
 package restore
 
 import (
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 func TestStepsStopNodesThatJoinedLater(t *testing.T) {
@@ -45,16 +43,10 @@ func TestStepsStopNodesThatJoinedLater(t *testing.T) {
 }
 
 func TestTheKubeconfigShowsNodesThatJoinedLater(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		const controlPlane = `"labels": {"node-role.kubernetes.io/control-plane": ""}`
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, `{"kind": "NodeList", "apiVersion": "v1", "items": [
-			{"metadata": {"name": "a", `+controlPlane+`}, "status": {"addresses": [{"address": "192.0.2.1"}]}},
-			{"metadata": {"name": "b", `+controlPlane+`}}, {"metadata": {"name": "worker"}}]}`)
-	}))
-	defer server.Close()
+	const node, controlPlane = `{apiVersion: v1, kind: Node, metadata: {name: `, `labels: {node-role.kubernetes.io/control-plane: ""}`
+	api := apiserver.New(node+`a, `+controlPlane+`}, status: {addresses: [{address: 192.0.2.1}]}}`, node+`b, `+controlPlane+`}}`, node+`worker}}`)
 	s, _, _ := clitest.NewSession(nil)
-	*s.Kube.KubeConfig, *s.Kube.APIServer = os.DevNull, server.URL
+	*s.Kube.KubeConfig, *s.Kube.APIServer = os.DevNull, api.Start(t)
 	format, err := render.ParseFormat("json")
 	if err != nil {
 		t.Fatal(err)

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -31,6 +29,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -329,35 +328,10 @@ func (f *pastFixture) archiveChanges(t *testing.T, first, last int64, at time.Ti
 
 // serve starts an API server that has the namespace shop and no pods, and returns a kubeconfig for it.
 func (f *pastFixture) serve(t *testing.T) string {
-	api := http.NewServeMux()
-	api.HandleFunc("GET /api/v1/namespaces", func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		if now, err := f.client.Get(r.Context(), "any"); err == nil {
-			_, _ = fmt.Fprintf(w, `{"kind": "NamespaceList", "apiVersion": "v1", "metadata": {"resourceVersion": "%d"}}`, now.Header.Revision)
-		}
-	})
-	const noPods = `{"kind": "PodList", "apiVersion": "v1", "items": []}`
-	for path, answer := range map[string]string{
-		"/api":                           `{"kind": "APIVersions", "versions": ["v1"]}`,
-		"/apis":                          `{"kind": "APIGroupList", "apiVersion": "v1", "groups": []}`,
-		"/api/v1":                        `{"kind": "APIResourceList", "groupVersion": "v1", "resources": [{"name": "namespaces", "kind": "Namespace", "verbs": ["get", "update"]}]}`,
-		"/api/v1/namespaces/kube-system": `{"kind": "Namespace", "apiVersion": "v1", "metadata": {"name": "kube-system", "uid": "kube-system"}}`,
-		"/api/v1/namespaces/shop":        `{"kind": "Namespace", "apiVersion": "v1", "metadata": {"name": "shop", "uid": "shop", "labels": {"team": "now"}}}`,
-		"/api/v1/namespaces/{name}/pods": noPods,
-		"/api/v1/pods":                   noPods,
-		"/api/v1/nodes":                  `{"kind": "NodeList", "apiVersion": "v1", "items": []}`,
-	} {
-		api.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			_, _ = io.WriteString(w, answer)
-		})
-	}
-	server := httptest.NewServer(api)
-	t.Cleanup(server.Close)
-	path := filepath.Join(t.TempDir(), "kubeconfig")
-	config := `{"current-context": "c", "contexts": [{"name": "c", "context": {"cluster": "c"}}], "clusters": [{"name": "c", "cluster": {"server": "` + server.URL + `"}}]}`
-	if err := os.WriteFile(path, []byte(config), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
+	api := apiserver.New(
+		`{apiVersion: v1, kind: Namespace, metadata: {name: kube-system, uid: kube-system}}`,
+		`{apiVersion: v1, kind: Namespace, metadata: {name: shop, uid: shop, labels: {team: now}}}`,
+	)
+	clitest.AnswerRevision(api, f.client)
+	return apiserver.Kubeconfig(t, "c", api.Start(t))
 }
