@@ -16,6 +16,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	plugin "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // built is the program: a copy of the test binary, so that nothing is linked twice and the test cache sees each change.
@@ -69,6 +70,7 @@ func copySelf(to string) error {
 // demoCommand returns the demo as a process. The test fails if that leaves a temporary file.
 func demoCommand(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
+	needs.Etcd(t)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -7,11 +7,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // TestWrongResults changes a command behind the demo's back. The real program then succeeds with a wrong
 // result, and the demo has to notice.
 func TestWrongResults(t *testing.T) {
+	needs.Etcd(t)
 	t.Parallel()
 	var (
 		start    = step{"start", (*demo).start}
