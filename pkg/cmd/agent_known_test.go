@@ -16,11 +16,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // status, health and defrag agree on whether the agent's backup works.
 func TestCommandsKnowTheAgent(t *testing.T) {
-	t.Setenv("KUBECONFIG", "/nonexistent")
+	t.Setenv("KUBECONFIG", needs.Missing(t))
 	var report atomic.Pointer[agent.Report]
 	reporter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(report.Load()) }))
 	defer reporter.Close()
@@ -85,7 +86,7 @@ func servePods(t *testing.T, pods ...corev1.Pod) []string {
 
 // Only a fault in the node files degrades the backup, and status doesn't fail even then.
 func TestCommandsKnowTheNodeFiles(t *testing.T) {
-	t.Setenv("KUBECONFIG", "/nonexistent")
+	t.Setenv("KUBECONFIG", needs.Missing(t))
 	var report atomic.Pointer[agent.Report]
 	reporter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(report.Load()) }))
 	defer reporter.Close()

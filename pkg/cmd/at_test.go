@@ -50,7 +50,7 @@ const listPods = "list-pods"
 
 func TestMain(m *testing.M) {
 	if len(os.Args) != 3 || os.Args[1] != listPods {
-		m.Run()
+		needs.OwnHome(m)
 	} else if err := printPods(os.Args[2] == "all"); err != nil {
 		log.Fatal(err)
 	}

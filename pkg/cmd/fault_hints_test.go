@@ -22,6 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // reworded is an error with another text.
@@ -110,7 +111,7 @@ func TestHintsOfThePastNameNoFlagOfARestore(t *testing.T) {
 }
 
 func TestPastedPlaceholdersAreRefused(t *testing.T) {
-	t.Setenv("KUBECONFIG", "/nonexistent")
+	t.Setenv("KUBECONFIG", needs.Missing(t))
 	t.Chdir(t.TempDir())
 	if err := os.Mkdir("DIR", 0o700); err != nil {
 		t.Fatal(err)

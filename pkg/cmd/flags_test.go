@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // Every flag that takes a moment is --at, --since or --until.
@@ -50,7 +51,7 @@ func TestOldSpellingsAreUnknown(t *testing.T) {
 }
 
 func TestHintsNameTheMomentFlag(t *testing.T) {
-	t.Setenv("KUBECONFIG", "/nonexistent")
+	t.Setenv("KUBECONFIG", needs.Missing(t))
 	t.Chdir(t.TempDir())
 	for line, want := range map[string]string{
 		"recover --archive a -y --at noon":     ": kubectl etcd recover --archive a --at TIME\n",

@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // A hint that is printed has the flags of the command that failed, once.
@@ -42,7 +43,7 @@ func TestHintsLeadToTheSameEtcd(t *testing.T) {
 
 // A wrong command line is printed again with the mistake corrected.
 func TestCorrectedLines(t *testing.T) {
-	t.Setenv("KUBECONFIG", "/nonexistent")
+	t.Setenv("KUBECONFIG", needs.Missing(t))
 	t.Chdir(t.TempDir())
 	for line, want := range map[string]string{
 		"status --interval 3s":                             "status --interval 3s --watch",

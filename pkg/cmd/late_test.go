@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // lateSite runs commands on an archive, some time ago.
@@ -20,7 +21,7 @@ type lateSite struct {
 }
 
 func newLateSite(t *testing.T) lateSite {
-	t.Setenv("KUBECONFIG", "/nonexistent")
+	t.Setenv("KUBECONFIG", needs.Missing(t))
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	etcdtest.Put(t, cluster.Open(0).Raw(), "a", "b")
 	return lateSite{t, t.TempDir(), " --endpoints " + cluster.Members[0].ClientURL}

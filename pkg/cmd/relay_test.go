@@ -3,6 +3,7 @@ package cmd
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // TestRelayCommand runs the relay pod's command against a real etcd.
@@ -83,7 +85,7 @@ func TestRelayCommandRefuses(t *testing.T) {
 		"relay --caller=x":    cli.ExitUsage,
 		"relay " + pin:        cli.ExitUsage,
 		"relay " + pin + " a": cli.ExitUsage,
-		"relay " + pin + " --cacert=/nowhere/ca --cert=/nowhere/cert --key=/nowhere/key": cli.ExitError,
+		"relay " + pin + fmt.Sprintf(" --cacert=%s --cert=%[1]s --key=%[1]s", needs.Missing(t)): cli.ExitError,
 	} {
 		s, _, _ := clitest.NewSession(nil)
 		if code := s.Execute(t.Context(), newRootCommand(s), strings.Fields(args)); code != want {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // everyFlag calls visit for each flag of each command.
@@ -73,7 +74,7 @@ func hasString(e ast.Expr) bool {
 
 // A value that can't be read becomes a placeholder, and the line has no --yes.
 func TestNoYesBesideAnotherValue(t *testing.T) {
-	t.Setenv("KUBECONFIG", "/nonexistent")
+	t.Setenv("KUBECONFIG", needs.Missing(t))
 	t.Chdir(t.TempDir())
 	for line, want := range map[string]string{
 		"prune --archive a --yes --keep-within 1y":  "prune --archive a --keep-within 366d",

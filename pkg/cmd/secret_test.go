@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // A private key that is given in place of a file or a public key is printed nowhere.
 func TestPrivateKeysAreNotPrinted(t *testing.T) {
-	t.Setenv("KUBECONFIG", "/nonexistent")
+	t.Setenv("KUBECONFIG", needs.Missing(t))
 	t.Chdir(t.TempDir())
 	const body = "QQQQQQQQQQQQQQQQQQQQQQQQ"
 	for _, key := range []string{

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/sweep"
 )
 
@@ -58,8 +59,8 @@ func TestEveryCommandIsSwept(t *testing.T) {
 func TestSweep(t *testing.T) { runSweep(t, sweep.Quick, situations()) }
 
 func runSweep(t *testing.T, depth sweep.Depth, in []sweep.Situation) {
+	needs.Etcd(t)
 	t.Setenv("KUBECONFIG", os.DevNull)
-	t.Setenv("KUBERNETES_SERVICE_HOST", "")
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	(&sweep.Sweep{Program: sweptProgram, Depth: depth}).Run(t, in)
 }

@@ -30,6 +30,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/top"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func check(t *testing.T, err error) {
@@ -438,7 +439,7 @@ func TestArchiveWithADamagedBase(t *testing.T) {
 }
 
 func TestWrongFlags(t *testing.T) {
-	t.Setenv("KUBECONFIG", "/nonexistent")
+	t.Setenv("KUBECONFIG", needs.Missing(t))
 	for line, want := range map[string]string{
 		"--by kind":                "--by CHOICE",
 		"--limit -1":               "--limit NUMBER",
