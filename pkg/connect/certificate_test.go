@@ -26,6 +26,7 @@ func writeCert(t *testing.T, leaf certs.Leaf) Files {
 func TestCertificates(t *testing.T) {
 	now := time.Now()
 	good, other, expired := writeCert(t, certs.Leaf{}), writeCert(t, certs.Leaf{}), writeCert(t, certs.Expired("client"))
+	missing := filepath.Join(t.TempDir(), "missing")
 	future := writeCert(t, certs.Leaf{NotBefore: now.Add(time.Hour), NotAfter: now.Add(2 * time.Hour)})
 	dir := t.TempDir()
 	empty, text := filepath.Join(dir, "empty.pem"), filepath.Join(dir, "text.pem")
@@ -42,7 +43,7 @@ func TestCertificates(t *testing.T) {
 	}{
 		{"good", good, nil, nil},
 		{"authority alone", Files{CA: good.CA}, nil, nil},
-		{"unreadable", Files{CA: "/nonexistent/ca.crt"}, []string{"read etcd's authority", "/nonexistent/ca.crt"}, os.ErrNotExist},
+		{"unreadable", Files{CA: missing}, []string{"read etcd's authority", missing}, os.ErrNotExist},
 		{"key of another", Files{good.CA, good.Cert, other.Key}, []string{good.Cert, other.Key, "private key does not match"}, nil},
 		{"expired", expired, []string{expired.Cert, "ended at " + now.Add(-24*time.Hour).UTC().Format("2006-01-02T")}, etcd.ErrExpired},
 		{"not yet valid", future, []string{future.Cert, "begins at"}, etcd.ErrExpired},
