@@ -237,7 +237,8 @@ func TestDamagedManifest(t *testing.T) {
 }
 
 func TestNoSuchRoot(t *testing.T) {
-	if _, err := ReadNode("/nonexistent/root"); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "/nonexistent/root") {
+	root := needs.Missing(t)
+	if _, err := ReadNode(root); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), root) {
 		t.Errorf("got %v", err)
 	}
 }
