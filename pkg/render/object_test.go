@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 type hexID uint64
@@ -92,7 +94,7 @@ func TestPrint(t *testing.T) {
 }
 
 func TestParseFormatRefuses(t *testing.T) {
-	for _, text := range []string{"foo", "json=x", "jsonpath", "jsonpath=", "jsonpath={.a", "go-template={{", "go-template-file=/nonexistent/x"} {
+	for _, text := range []string{"foo", "json=x", "jsonpath", "jsonpath=", "jsonpath={.a", "go-template={{", "go-template-file=" + needs.Missing(t)} {
 		if _, err := ParseFormat(text); err == nil {
 			t.Errorf("%s was taken", text)
 		}
