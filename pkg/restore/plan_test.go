@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func threeMembers() *snapshot.File {
@@ -188,7 +189,7 @@ func TestPlanRefusesWhatExists(t *testing.T) {
 		"data directory":  {func(dir string) error { return os.MkdirAll(filepath.Join(dir, "member"), 0o700) }, ErrExists},
 		"other content":   {func(dir string) error { return os.MkdirAll(filepath.Join(dir, "x"), 0o700) }, ErrExists},
 		"file":            {func(dir string) error { return os.WriteFile(dir, nil, 0o600) }, ErrExists},
-		"dangling link":   {func(dir string) error { return os.Symlink("/nonexistent/x", dir) }, ErrExists},
+		"dangling link":   {func(dir string) error { return os.Symlink(needs.Missing(t), dir) }, ErrExists},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")

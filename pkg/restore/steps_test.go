@@ -238,9 +238,10 @@ func shell(t *testing.T, command string) {
 func TestCommand(t *testing.T) {
 	s := threeMembers()
 	s.Members[1].ClientURLs = []string{"https://10.0.0.2:12379"}
+	a, b := needs.Missing(t), needs.Missing(t)
 	targets := []Target{
-		{Name: "a", PeerURLs: []string{"https://10.0.0.2:2380"}, Dir: "/nonexistent/a"},
-		{Name: "b", PeerURLs: []string{"http://etcd-1.etcd:2380"}, Dir: "/nonexistent/b"},
+		{Name: "a", PeerURLs: []string{"https://10.0.0.2:2380"}, Dir: a},
+		{Name: "b", PeerURLs: []string{"http://etcd-1.etcd:2380"}, Dir: b},
 	}
 	p, err := NewPlan(s, Options{Members: targets, Token: "tok"})
 	if err != nil {
@@ -251,7 +252,7 @@ func TestCommand(t *testing.T) {
 		"--initial-cluster-token=tok", "--initial-cluster-state=new",
 	}
 	for i, want := range [][]string{
-		slices.Concat([]string{"etcd", "--name=a", "--data-dir=/nonexistent/a"}, common, []string{
+		slices.Concat([]string{"etcd", "--name=a", "--data-dir=" + a}, common, []string{
 			"--initial-advertise-peer-urls=https://10.0.0.2:2380", "--listen-peer-urls=https://10.0.0.2:2380",
 			"--advertise-client-urls=https://10.0.0.2:12379", "--listen-client-urls=https://10.0.0.2:12379",
 			"--peer-cert-file=/etc/kubernetes/pki/etcd/peer.crt", "--peer-key-file=/etc/kubernetes/pki/etcd/peer.key",
@@ -259,7 +260,7 @@ func TestCommand(t *testing.T) {
 			"--cert-file=/etc/kubernetes/pki/etcd/server.crt", "--key-file=/etc/kubernetes/pki/etcd/server.key",
 			"--trusted-ca-file=/etc/kubernetes/pki/etcd/ca.crt", "--client-cert-auth",
 		}),
-		slices.Concat([]string{"etcd", "--name=b", "--data-dir=/nonexistent/b"}, common, []string{
+		slices.Concat([]string{"etcd", "--name=b", "--data-dir=" + b}, common, []string{
 			"--initial-advertise-peer-urls=http://etcd-1.etcd:2380", "--listen-peer-urls=http://0.0.0.0:2380",
 			"--advertise-client-urls=http://etcd-1.etcd:2379", "--listen-client-urls=http://0.0.0.0:2379",
 		}),
