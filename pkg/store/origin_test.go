@@ -24,6 +24,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // signing is an archive in memory, with one base and one segment.
@@ -367,12 +368,12 @@ func TestWriterKeys(t *testing.T) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
-	for _, bad := range []string{"", "ssh-ed25519 AAAA", "ssh-rsa nonsense", rsaText(t), "/no/such", openssh, file("empty", []byte("# none\n"))} {
+	for _, bad := range []string{"", "ssh-ed25519 AAAA", "ssh-rsa nonsense", rsaText(t), needs.Missing(t), openssh, file("empty", []byte("# none\n"))} {
 		if _, err := ParseWriters([]string{bad}); !errors.Is(err, ErrKeys) {
 			t.Errorf("trusted writer %q: %v, want ErrKeys", bad, err)
 		}
 	}
-	for _, bad := range []string{"/no/such", several, file("locked", pem.EncodeToMemory(locked))} {
+	for _, bad := range []string{needs.Missing(t), several, file("locked", pem.EncodeToMemory(locked))} {
 		if _, err := ReadSigner(bad, nil); !errors.Is(err, ErrKeys) {
 			t.Errorf("writer's key %s: %v, want ErrKeys", bad, err)
 		}

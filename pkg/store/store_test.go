@@ -374,7 +374,7 @@ func newIdentity(t *testing.T) *age.X25519Identity {
 
 func TestLocations(t *testing.T) {
 	for location, want := range map[string]error{
-		"": ErrLocation, "ftp://x/y": ErrLocation, "s3:///prefix": ErrLocation, "/no/such/folder": ErrNotFound, "/dev/null": ErrLocation,
+		"": ErrLocation, "ftp://x/y": ErrLocation, "s3:///prefix": ErrLocation, needs.Missing(t): ErrNotFound, "/dev/null": ErrLocation,
 	} {
 		if _, err := OpenBucket(t.Context(), location, false); !errors.Is(err, want) {
 			t.Errorf("%q: %v, want %v", location, err, want)
@@ -409,7 +409,9 @@ func TestKeys(t *testing.T) {
 	if err != nil || len(list) != 4 {
 		t.Errorf("%d recipients, %v, want 4", len(list), err)
 	}
-	for _, bad := range []string{"", "age1xyz", identity.String(), "ssh-rsa nonsense", "/no/such", file("empty", "# none\n"), file("secret", identity.String())} {
+	for _, bad := range []string{
+		"", "age1xyz", identity.String(), "ssh-rsa nonsense", needs.Missing(t), file("empty", "# none\n"), file("secret", identity.String()),
+	} {
 		if _, err := ParseRecipients([]string{bad}); !errors.Is(err, ErrKeys) {
 			t.Errorf("recipient %q: %v, want ErrKeys", bad, err)
 		}
