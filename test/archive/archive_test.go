@@ -26,6 +26,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // TestMain becomes the writer that a test will kill, if the environment asks for it.
@@ -36,7 +37,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	m.Run()
+	needs.OwnHome(m)
 }
 
 // archived is an archive with the keys to read it.
