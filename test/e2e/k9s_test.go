@@ -41,7 +41,7 @@ func TestK9sPlugins(t *testing.T) {
 	fill := strings.NewReplacer("$KUBECONFIG", shared.Kubeconfig(), "$CONTEXT", context)
 	certs := shared.Certs()
 	env := []string{
-		"PATH=" + dir + string(os.PathListSeparator) + os.Getenv("PATH"), "KUBECONFIG=/nonexistent",
+		"PATH=" + dir + string(os.PathListSeparator) + os.Getenv("PATH"), "KUBECONFIG=" + filepath.Join(dir, "missing"),
 		"ETCDCTL_CACERT=" + filepath.Join(certs, "ca.crt"), "ETCDCTL_CERT=" + filepath.Join(certs, "client.crt"), "ETCDCTL_KEY=" + filepath.Join(certs, "client.key"),
 	}
 	says := map[string]string{"etcd-status": "3 of 3 members", "etcd-health": "NOT MEASURED", "etcd-tune": "heartbeat-interval", "etcd-top": "live data", "etcd-tail": "leases"}
