@@ -86,7 +86,7 @@ func (r *run) highestSeen(ctx context.Context, backup *snapshot.File) int64 {
 	if err == nil && data.Revision >= backup.Contents.Revision && !blank(ctx, data.Database) && !r.startedAnew(ctx) {
 		return r.Highest
 	}
-	return max(r.Highest, UnseenRevision(time.Now()))
+	return max(r.Highest, restore.UnseenRevision(time.Now()))
 }
 
 // checkQuorum returns nil if etcd has no quorum, or has it only because --force-new-cluster has removed the other members.

@@ -39,7 +39,7 @@ func (b *builder) createLogs(context.Context) error {
 			err = etcdutl.NewV3(zap.NewNop()).Restore(etcdutl.RestoreConfig{
 				SnapshotPath: seed, SkipHashCheck: true,
 				Name: w.target.Name, PeerURLs: w.target.PeerURLs,
-				InitialCluster: initialCluster(b.plan.Members), InitialClusterToken: b.plan.Token,
+				InitialCluster: InitialCluster(b.plan.Members), InitialClusterToken: b.plan.Token,
 				OutputDataDir: w.dir,
 			})
 		}

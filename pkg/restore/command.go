@@ -21,7 +21,7 @@ func etcdCommand(plan *Plan, target Target) []string {
 		"etcd",
 		"--name=" + target.Name,
 		"--data-dir=" + target.Dir,
-		"--initial-cluster=" + initialCluster(plan.Members),
+		"--initial-cluster=" + InitialCluster(plan.Members),
 		"--initial-cluster-token=" + plan.Token,
 		"--initial-cluster-state=new",
 		"--initial-advertise-peer-urls=" + strings.Join(target.PeerURLs, ","),

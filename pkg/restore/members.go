@@ -114,8 +114,8 @@ func names(members []Target) []string {
 	return all
 }
 
-// initialCluster returns the value of --initial-cluster: name=url,name=url.
-func initialCluster(members []Target) string {
+// InitialCluster returns members in the form of etcd's --initial-cluster.
+func InitialCluster(members []Target) string {
 	var parts []string
 	for _, m := range members {
 		for _, url := range m.PeerURLs {

@@ -70,7 +70,13 @@ type Plan struct {
 	Warnings      []warning.Warning `json:"warnings,omitempty"`
 	DiskBytes     int64             `json:"diskBytes"` // peak space needed across all disks
 
+	// Room and MayRepeat are set only by [PlanDirectories]. MayRepeat means that the new revision may not be above those
+	// of an earlier restore of the same backup.
+	Room      Room `json:"-"`
+	MayRepeat bool `json:"-"`
+
 	consume bool
+	flags   map[string]map[string]string // that each member's command gets besides those of the restore
 }
 
 // NewPlan plans a restore. It changes nothing, and only checks whether the targets exist. Errors wrap ErrExists or

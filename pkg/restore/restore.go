@@ -1,10 +1,10 @@
 // Package restore creates etcd data directories from snapshots, archives and surviving data
 // directories.
 //
-// NewPlan checks a snapshot and the options, and Run builds the data directories next to their
-// targets, verifies them, and renames them into place: each appears complete or not at all, and
-// existing data is never overwritten. NextSteps returns the commands that then switch a kubeadm
-// cluster to the new data.
+// PlanDirectories chooses the members and the revision for a snapshot, and NewPlan takes them from
+// its caller. Run builds the data directories next to their targets, verifies them, and renames
+// them into place: each appears complete or not at all, and existing data is never overwritten.
+// NextSteps returns the commands that then switch a kubeadm cluster to the new data.
 //
 // PlanArchive finds what to read from an archive for a revision or a time, SnapshotAt makes the
 // snapshot from it, and Prove compares that with hashes of the source. Salvage makes a snapshot

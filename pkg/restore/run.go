@@ -51,7 +51,7 @@ func Run(ctx context.Context, plan *Plan, onStep func(string)) (report *Report, 
 	}
 	report = &Report{Plan: *plan, HashKV: plan.Snapshot.Contents.HashKV, Proven: b.proven}
 	for _, target := range plan.Build {
-		report.Built = append(report.Built, Built{Target: target, Command: etcdCommand(plan, target)})
+		report.Built = append(report.Built, Built{Target: target, Command: withFlags(etcdCommand(plan, target), plan.flags[target.Name])})
 	}
 	report.Duration = time.Since(started)
 	return report, nil

@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 // admit refuses a cluster that Kubernetes shows to be out of a recovery's reach. Otherwise it leaves in Pods the nodes to
@@ -62,7 +63,8 @@ func (o *recoverOptions) explainByHand(err error) error {
 		return cli.WithHint(err, "make a data directory for each member, and get the exact steps: %s", command.New(command.Nothing, makeDirs...))
 	}
 	screen := o.PlanScreen()
-	cli.ViewSteps(screen, "to let "+system.Name()+" restore it, in this order:", ownersSteps(system, o.machines, backup, safeBump(o.source.now()), o.source.now()))
+	cli.ViewSteps(screen, "to let "+system.Name()+" restore it, in this order:",
+		ownersSteps(system, o.machines, backup, restore.SafeBump(o.source.now()), o.source.now()))
 	if err := screen.Flush(); err != nil {
 		return err
 	}

@@ -247,15 +247,16 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	}
 	stored := restore.StoredPods(from.File)
 	found.recognise(ctx, from.File, stored)
-	plan, err := o.plan(from, found, stored)
+	request := restore.Request{Options: o.planOptions(), Running: found.Running, Stored: stored, Now: o.now()}
+	request.HighestKnown, request.Consume = from.Highest(), from.Temporary()
+	plan, err := restore.PlanDirectories(from.File, request)
 	if err != nil {
-		return err
+		return explainPlan(err)
 	}
-	if o.guessesRevision(from, found) && o.token != "" && plan.Bump == restore.DefaultBump {
+	if plan.MayRepeat {
 		o.NoticeWrapped("note: if the cluster was restored since this backup, its revision may be above the new one: "+
-			"give --bump-revision %d, the same for all members", safeBump(o.now()))
+			"give --bump-revision %d, the same for all members", restore.SafeBump(o.now()))
 	}
-	space := checkRoom(plan, cmp.Or(found.quota, quotaOf(plan.Members, stored)))
 	if o.live {
 		o.gaps = recover.GapsTo(ctx, from, found.agents)
 	} else {
@@ -267,11 +268,11 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	if o.dryRun && from.Plan != nil {
-		return o.printArchivePlan(from, 0, func(s *render.Screen) { viewTargets(s, plan, space, o.gaps, o.KubeFlags()) })
+		return o.printArchivePlan(from, 0, func(s *render.Screen) { viewTargets(s, plan, o.gaps, o.KubeFlags()) })
 	}
 	if o.dryRun {
 		plan.Snapshot.Path, plan.Snapshot.SHA256 = name, sum
-		return o.Print(render.Object{Kind: "RestorePlan", Name: plan.Token, Value: plan}, func(s *render.Screen) { viewPlan(s, plan, space, o.gaps, o.KubeFlags()) })
+		return o.Print(render.Object{Kind: "RestorePlan", Name: plan.Token, Value: plan}, func(s *render.Screen) { viewPlan(s, plan, o.gaps, o.KubeFlags()) })
 	}
 	report, err := restore.Run(ctx, plan, func(step string) { o.Noticef("%s", step) })
 	if err != nil {
@@ -279,10 +280,7 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	}
 	report.Plan.Snapshot.Path, report.Duration = name, time.Since(began) // reading the backup is most of the work
 	report.Plan.Snapshot.SHA256 = sum
-	for i, built := range report.Built {
-		report.Built[i].Command = withFlags(built.Command, o.ownFlags(built.Target, slices.Concat(found.seats, stored), space))
-	}
-	return o.printReport(ctx, report, found, from, space)
+	return o.printReport(ctx, report, found, from)
 }
 
 // shownSHA256 returns the snapshot's hash for the output. After changes were applied, no such file exists, and only a
@@ -296,30 +294,6 @@ func (o *restoreOptions) shownSHA256(ctx context.Context, from *source.Restorabl
 	return hex.EncodeToString(hash.Sum(nil)), err
 }
 
-// plan takes the members from the user, or else from the running cluster, or else from the backup.
-func (o *restoreOptions) plan(from *source.Restorable, found running, stored []restore.Seat) (*restore.Plan, error) {
-	if err := found.fits(from.File.Contents); err != nil {
-		return nil, err
-	}
-	options := o.planOptions()
-	options.HighestKnown, options.Consume = max(from.Highest(), found.highest), from.Temporary()
-	if o.guessesRevision(from, found) && o.token == "" { // the runs that share a token must all come to one revision
-		options.Bump = restore.DefaultBump + recover.AboveUnseen(max(options.HighestKnown, from.File.Contents.Revision), o.now())
-	}
-	if len(options.Members) == 0 {
-		options.Members = found.members
-	}
-	if len(options.Members) == 0 {
-		return planForStored(*from.File, stored, options)
-	}
-	return restore.NewPlan(from.File, options)
-}
-
-// guessesRevision reports whether neither the user nor a member says which revisions Kubernetes' clients have seen.
-func (o *restoreOptions) guessesRevision(from *source.Restorable, found running) bool {
-	return from.File.Contents.Kubernetes && !o.bumpGiven && found.highest < from.File.Contents.Revision
-}
-
 func (o *restoreOptions) planOptions() restore.Options {
 	options := restore.Options{
 		Members: o.members, Only: o.member, DataDir: o.dataDir, OutDir: o.outDir, Bump: -1,
@@ -331,11 +305,11 @@ func (o *restoreOptions) planOptions() restore.Options {
 	return options
 }
 
-func (o *restoreOptions) printReport(ctx context.Context, report *restore.Report, found running, from *source.Restorable, space room) error {
+func (o *restoreOptions) printReport(ctx context.Context, report *restore.Report, found running, from *source.Restorable) error {
 	done := restored{
 		Report: *report, Made: from.Made, Undone: from.Loss, Salvaged: from.Salvaged,
-		Others: o.others(&report.Plan, o.sourceArgsElsewhere(from)), Next: o.steps(ctx, &report.Plan, found, space),
-		OwnersWay: found.cluster.Owner.Restore, Agents: o.gaps, room: space, way: o.KubeFlags(),
+		Others: o.others(&report.Plan, o.sourceArgsElsewhere(from)), Next: o.steps(ctx, &report.Plan, found),
+		OwnersWay: found.cluster.Owner.Restore, Agents: o.gaps, way: o.KubeFlags(),
 	}
 	if from.Plan != nil {
 		done.Newest = int64(from.Plan.Newest)
@@ -352,7 +326,7 @@ func (o *restoreOptions) printReport(ctx context.Context, report *restore.Report
 
 // steps returns the commands that replace the running cluster's data. Only the running cluster knows where an
 // additional etcd keeps its data: kubeadm's paths are those of the main etcd.
-func (o *restoreOptions) steps(ctx context.Context, plan *restore.Plan, found running, space room) []command.Step {
+func (o *restoreOptions) steps(ctx context.Context, plan *restore.Plan, found running) []command.Step {
 	contents, layout := plan.Snapshot.Contents, collect.Layout(found.cluster)
 	switch owned := found.cluster.Owner.Managed && found.cluster.Distro != "kubeadm"; {
 	case owned, found.origin.Known(), !contents.Kubernetes, contents.Partial && layout == nil:
@@ -363,20 +337,20 @@ func (o *restoreOptions) steps(ctx context.Context, plan *restore.Plan, found ru
 	case layout == nil:
 		layout = &restore.StepOptions{}
 	}
-	o.completeLayout(layout, plan, space)
+	o.completeLayout(layout, plan)
 	return restore.NextSteps(plan, *layout, o.joinedSince(ctx, plan, layout)...)
 }
 
 // completeLayout adds the commands that run on this machine, and the quota. status gets some more flags.
-func (o *restoreOptions) completeLayout(layout *restore.StepOptions, plan *restore.Plan, space room, more ...string) {
+func (o *restoreOptions) completeLayout(layout *restore.StepOptions, plan *restore.Plan, more ...string) {
 	way := o.KubeFlags()
 	layout.Kubectl = command.Join(append([]string{"kubectl"}, way...))
 	if o.Name != "" {
 		way = append(way, "--etcd", o.Name)
 	}
 	layout.Status = command.New(command.Cluster, "status").With(command.Flags{Cluster: append(way, more...)})
-	if space.quota.From != "" { // a quota that is not known may be larger
-		layout.Quota = space.needed
+	if plan.Room.Quota.From != "" { // a quota that is not known may be larger
+		layout.Quota = plan.Room.Needed
 	}
 	layout.Here = memberHere(plan.Build, ownAddresses())
 }
@@ -418,6 +392,5 @@ type restored struct {
 	OwnersWay string          `json:"ownersWay,omitempty"` // how the tool that manages this etcd restores it
 
 	system distro.System
-	room   room
 	way    []string // the flags that choose the cluster
 }

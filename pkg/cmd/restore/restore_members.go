@@ -11,41 +11,21 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// planForStored plans a restore for the members in the backup, completed by the manifests in it.
-func planForStored(file snapshot.File, seats []restore.Seat, options restore.Options) (*restore.Plan, error) {
-	listed := file.Members
-	file.Members = restore.CompleteSeats(listed, seats)
-	plan, err := restore.NewPlan(&file, options)
-	if errors.Is(err, restore.ErrMembers) && !errors.Is(err, restore.ErrNoMember) {
-		return nil, askForNames(err, file.Members)
+// explainPlan adds the next steps to an error of [restore.PlanDirectories].
+func explainPlan(err error) error {
+	if stored, ok := errors.AsType[*restore.StoredMembersError](err); ok {
+		return askForNames(err, stored.Members)
 	}
-	if err != nil {
-		return nil, err
+	other, ok := errors.AsType[*restore.OtherEtcdError](err)
+	switch {
+	case !ok:
+		return err
+	case other.Running == "main":
+		return cli.WithHint(err, "choose the etcd that it came from, such as events: %s", rerun.Set("--etcd", rerun.Etcd))
 	}
-	for i, m := range file.Members {
-		if was := listed[i].PeerURLs; !slices.Equal(m.PeerURLs, was) {
-			plan.Warnings = append(plan.Warnings, warning.Advisory("the only member has etcdutl's default address %s: it becomes %s at %s, as in its manifest; "+
-				"nothing to do", was[0], m.Name, m.PeerURLs[0]))
-		}
-	}
-	var all []restore.Target
-	var missing []string
-	for _, seat := range seats {
-		all = append(all, restore.Target{Name: seat.Name, PeerURLs: seat.PeerURLs})
-		if !slices.ContainsFunc(plan.Members, func(m restore.Target) bool { return m.Name == seat.Name }) {
-			missing = append(missing, seat.Name)
-		}
-	}
-	if len(missing) > 0 {
-		plan.Warnings = append(plan.Warnings, warning.Advisory("the backup has an etcd pod but no member for %s; if etcd is to run there, "+
-			"restore with --initial-cluster %s",
-			strings.Join(missing, ", "), command.Quote(joinInitialCluster(all))))
-	}
-	return plan, nil
+	return cli.WithHint(err, "choose the etcd that it came from: %s", rerun.Set("--etcd", rerun.Etcd))
 }
 
 // askForNames adds the ways out to an error about members without a name.
@@ -61,7 +41,7 @@ func askForNames(err error, members []etcd.Member) error {
 	if len(all) == 0 {
 		return err
 	}
-	with, without := joinInitialCluster(slices.Concat(named, all)), joinInitialCluster(named)
+	with, without := restore.InitialCluster(slices.Concat(named, all)), restore.InitialCluster(named)
 	hints := []command.Text{command.Textf("if etcd will run at each address, restore all members; any name works, because etcd takes its --name: %s",
 		rerun.Set("--initial-cluster", rerun.From(&with)))}
 	if len(named) > 0 {

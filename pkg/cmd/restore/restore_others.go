@@ -41,7 +41,7 @@ func (o *restoreOptions) commandFor(plan *restore.Plan, sourceArgs []string, nam
 	}
 	argv = append(argv, "--member", name, "--initial-cluster-token", plan.Token)
 	if o.initialCluster != "" || o.live {
-		argv = append(argv, "--initial-cluster", joinInitialCluster(plan.Members))
+		argv = append(argv, "--initial-cluster", restore.InitialCluster(plan.Members))
 	}
 	bump := int64(0)
 	if plan.Bump > 0 {
@@ -63,15 +63,4 @@ func absolute(path string) string {
 		return whole
 	}
 	return path
-}
-
-// joinInitialCluster is the inverse of parseInitialCluster.
-func joinInitialCluster(members []restore.Target) string {
-	var pairs []string
-	for _, member := range members {
-		for _, peer := range member.PeerURLs {
-			pairs = append(pairs, member.Name+"="+peer)
-		}
-	}
-	return strings.Join(pairs, ",")
 }

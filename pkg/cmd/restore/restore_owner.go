@@ -14,7 +14,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -22,9 +21,6 @@ import (
 
 // raisedFile is the snapshot that a distribution's own steps restore.
 const raisedFile = "raised.db"
-
-// safeBump raises any backup above the revisions of its earlier restores.
-func safeBump(now time.Time) int64 { return restore.DefaultBump + recover.UnseenRevision(now) }
 
 // ownersSteps returns how a distribution restores a state with its own tools. sourceArgs name that state for export.
 func ownersSteps(system distro.System, machines []distro.Machine, sourceArgs []string, bump int64, now time.Time) []command.Step {
@@ -75,7 +71,7 @@ func (o *restoreOptions) takeOwnersWay(done *restored, found running, from *sour
 	switch {
 	case !system.Plain() && !whole: // its only etcd is that of Kubernetes
 	case !system.Plain():
-		goal := max(plan.NewRevision, max(plan.Snapshot.Contents.Revision, from.Highest(), found.highest)+restore.DefaultBump)
+		goal := max(plan.NewRevision, max(plan.Snapshot.Contents.Revision, from.Highest(), found.Highest)+restore.DefaultBump)
 		args, start := o.exportArgs(from, plan)
 		done.Next = ownersSteps(system, machines, args, max(goal-start, 1), o.now()) // with 0, export would ask for a raise
 	case plan.Snapshot.Contents.Partial && system.DataDir == "": // the usual paths are those of the main etcd
@@ -84,7 +80,7 @@ func (o *restoreOptions) takeOwnersWay(done *restored, found running, from *sour
 		for _, pod := range found.cluster.Pods {
 			layout.LogDir = cmp.Or(layout.LogDir, pod.LogDir)
 		}
-		o.completeLayout(&layout, plan, done.room, "--yes")
+		o.completeLayout(&layout, plan, "--yes")
 		done.Next = system.SwapSteps(restore.NextSteps(plan, layout), distro.Swap{Machines: machines, APINodes: found.origin.APINodes, Quota: layout.Quota})
 	}
 	onNodes := system.ID == distro.K3s || len(found.origin.APINodes) == len(machines) && !slices.ContainsFunc(machines, func(m distro.Machine) bool { return m.Node == "" })
@@ -151,7 +147,7 @@ func exportedSteps(ctx context.Context, path string, raised bool, sourceArgs []s
 	}
 	machines := machinesOf(origin.System, members, nil)
 	if !raised {
-		return origin.System, ownersSteps(origin.System, machines, sourceArgs, safeBump(now), now)
+		return origin.System, ownersSteps(origin.System, machines, sourceArgs, restore.SafeBump(now), now)
 	}
 	return origin.System, origin.RestoreSteps(distro.Restore{Machines: machines, File: path, At: now})
 }

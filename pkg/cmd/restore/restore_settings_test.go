@@ -8,39 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
-
-func TestCheckRoom(t *testing.T) {
-	for _, c := range []struct {
-		quota   restore.Quota
-		size    int64
-		full    bool
-		warning string
-	}{
-		{restore.Quota{}, 1 << 30, false, ""},
-		{restore.Quota{Bytes: 8 << 30, From: "a"}, 3 << 30, true, ""},
-		{restore.Quota{}, 3 << 30, false, "if etcd has its default quota"},
-		{restore.Quota{}, 3 << 30, true, "etcd was full"},
-		{restore.Quota{Bytes: 3100 << 20, From: "a"}, 3 << 30, false, "nearly fills"},
-		{restore.Quota{Bytes: 2 << 30, From: "a"}, 3 << 30, false, "larger than the quota"},
-	} {
-		plan := clitest.KubeadmPlan()
-		plan.Snapshot.Size, plan.Warnings = c.size, nil
-		if !c.full {
-			plan.Snapshot.Alarms = nil
-		}
-		checkRoom(&plan, c.quota)
-		got := strings.Join(warning.Strings(plan.Warnings), "")
-		if !strings.Contains(got, c.warning) || strings.HasSuffix(got, "--quota-backend-bytes=8589934592") != (c.warning != "") {
-			t.Errorf("%+v: %q", c, got)
-		}
-	}
-}
 
 func TestRestoreUsesTheManifestsInTheBackup(t *testing.T) {
 	t.Parallel()

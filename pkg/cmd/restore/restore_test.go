@@ -95,8 +95,8 @@ func drawRestore(t *testing.T, view func(*render.Screen)) string {
 
 func TestRestoreViews(t *testing.T) {
 	plan := clitest.KubeadmPlan()
+	plan.Room.Size = plan.Snapshot.Size
 	done := restored{Report: restore.Report{Plan: plan, HashKV: 1776179708, Proven: true, Duration: 4321 * time.Millisecond}}
-	done.room = room{size: plan.Snapshot.Size}
 	for _, target := range plan.Build {
 		done.Built = append(done.Built, restore.Built{Target: target, Command: []string{"etcd", "--name=" + target.Name, "--data-dir=" + target.Dir}})
 	}
@@ -104,7 +104,7 @@ func TestRestoreViews(t *testing.T) {
 		{Title: "Stop", Where: "every node", Why: strings.Repeat("a long reason ", 9), Commands: []string{"one", "two"}, Check: "it stopped"},
 		{Title: "Start", Where: "here", Commands: []string{"three"}},
 	}
-	clitest.Golden(t, "restore-plan.txt", drawRestore(t, func(s *render.Screen) { viewPlan(s, &plan, done.room, nil, nil) }))
+	clitest.Golden(t, "restore-plan.txt", drawRestore(t, func(s *render.Screen) { viewPlan(s, &plan, nil, nil) }))
 	clitest.Golden(t, "restore-done.txt", drawRestore(t, func(s *render.Screen) { viewRestore(s, done) }))
 }
 

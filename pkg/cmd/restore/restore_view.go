@@ -68,15 +68,15 @@ func viewFound(s *render.Screen, files []found, flags command.Flags) error {
 }
 
 // viewPlan shows what would be restored, and where.
-func viewPlan(s *render.Screen, p *restore.Plan, space room, gaps []recover.AgentGap, way []string) {
+func viewPlan(s *render.Screen, p *restore.Plan, gaps []recover.AgentGap, way []string) {
 	s.Line(render.Cell{Text: "plan: restore " + p.Snapshot.Path, Tone: render.Strong})
-	viewTargets(s, p, space, gaps, way)
+	viewTargets(s, p, gaps, way)
 	s.Line(render.Cell{Text: "nothing was written; run the command again without --dry-run to do it", Tone: render.Dim})
 }
 
-func viewTargets(s *render.Screen, p *restore.Plan, space room, gaps []recover.AgentGap, way []string) {
+func viewTargets(s *render.Screen, p *restore.Plan, gaps []recover.AgentGap, way []string) {
 	viewSource(s, p)
-	cli.ViewFact(s, "size", "%s", space.quota.Describe(space.size))
+	cli.ViewFact(s, "size", "%s", p.Room.Quota.Describe(p.Room.Size))
 	for _, t := range p.Build {
 		cli.ViewFact(s, "make", "%s for %s (%s)", t.Dir, t.Name, strings.Join(t.PeerURLs, ","))
 	}
@@ -127,7 +127,7 @@ func viewRestore(s *render.Screen, r restored) {
 		Tone: render.Strong,
 	})
 	viewSource(s, &r.Plan)
-	cli.ViewFact(s, "size", "%s", r.room.quota.Describe(r.room.size))
+	cli.ViewFact(s, "size", "%s", r.Plan.Room.Quota.Describe(r.Plan.Room.Size))
 	if r.Made != nil {
 		viewMade(s, r.Made)
 	}
@@ -138,8 +138,9 @@ func viewRestore(s *render.Screen, r restored) {
 		viewLoss(s, r.Undone, segment.Revision(r.Made.Moment.Revision), segment.Revision(r.Newest))
 	}
 	switch {
-	case r.Proven && r.room.size < r.Plan.Snapshot.Size:
-		cli.ViewFact(s, "checked", "all keys are as in the snapshot; %s of free pages and unreadable history are left out", render.Bytes(r.Plan.Snapshot.Size-r.room.size))
+	case r.Proven && r.Plan.Room.Size < r.Plan.Snapshot.Size:
+		cli.ViewFact(s, "checked", "all keys are as in the snapshot; %s of free pages and unreadable history are left out",
+			render.Bytes(r.Plan.Snapshot.Size-r.Plan.Room.Size))
 	case r.Proven:
 		cli.ViewFact(s, "checked", "the restored keys hash to %d, as in the snapshot", r.HashKV)
 	default:
