@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -17,10 +19,7 @@ type Expected struct {
 	From      string // as in [Options]
 }
 
-// UnexpectedError means that an etcd is not known to be that of the [Expected] cluster.
-type UnexpectedError struct{ error }
-
-// Check returns an [UnexpectedError], or the error of [Identify].
+// Check refuses an etcd that is not known to be that of the cluster. Other errors are those of [Identify].
 func (e Expected) Check(ctx context.Context, sources []etcd.Source) error {
 	var id Identity
 	if e.IsMain { // another etcd has no namespaces, or those of a hosted cluster
@@ -31,7 +30,8 @@ func (e Expected) Check(ctx context.Context, sources []etcd.Source) error {
 		}
 	}
 	if err := e.compare(id); err != nil {
-		return UnexpectedError{err}
+		return command.WithHint(err, "nothing was saved. Check that the kubeconfig or the addresses lead to the right etcd; to back up this one anyway: %s",
+			rerun.Without("--cluster-uid", "--overwrite"))
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ type FileJob struct {
 const mostJobs = 9
 
 // Run takes the snapshot, and then deletes the files that no rule keeps. Pruned is nil without rules. Errors are those of
-// [SaveFile] and [Identify], and [OverwriteError].
+// [SaveFile] and [Identify], or refuse to replace a file.
 func (j FileJob) Run(ctx context.Context) (*Report, *Pruned, error) {
 	if err := j.checkOverwrite(ctx); err != nil {
 		return nil, nil, err

@@ -8,19 +8,11 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
-
-// OverwriteError means that a file is not replaced, because it may have the only good data of its cluster.
-type OverwriteError struct {
-	Path string
-	// Unknown means that etcd's cluster could not be found out. Otherwise etcd is seen to lack the file's.
-	Unknown bool
-	reason  string
-}
-
-func (e *OverwriteError) Error() string { return e.Path + " is not replaced, because " + e.reason }
 
 // checkOverwrite refuses to replace a cluster's snapshot with one of another cluster, or of an etcd that has lost its data.
 // An archive has the same guard.
@@ -37,7 +29,8 @@ func (j FileJob) checkOverwrite(ctx context.Context) error {
 	}
 	if !id.NoNamespace && id.Fingerprint == "" { // it was not found out; in an etcd with several clusters, it never is
 		if old, _ := clusterUIDs(ctx, j.Path); len(slices.Compact(old)) == 1 { // a damaged file may be replaced
-			return &OverwriteError{Path: j.Path, Unknown: true, reason: "it is not known whether etcd still has its cluster: kube-system can't be read"}
+			return command.WithHint(fmt.Errorf("%s is not replaced, because it is not known whether etcd still has its cluster: kube-system can't be read", j.Path),
+				"write to another file: %s", j.toAnotherFile())
 		}
 	}
 	if !id.NoNamespace {
@@ -51,7 +44,12 @@ func (j FileJob) checkOverwrite(ctx context.Context) error {
 	if !lost {
 		return nil
 	}
-	return &OverwriteError{Path: j.Path, reason: "etcd may have lost its data: it has no namespace kube-system"}
+	return command.WithHint(fmt.Errorf("%s is not replaced, because etcd may have lost its data: it has no namespace kube-system", j.Path),
+		"restore etcd first; or write to another file: %s", j.toAnotherFile())
+}
+
+func (j FileJob) toAnotherFile() rerun.Line {
+	return rerun.Set("--file", rerun.File).Without("--overwrite", j.Path)
 }
 
 // checkSameCluster refuses to replace a snapshot whose namespace kube-system has another UID, unless the user has named the
@@ -64,8 +62,9 @@ func (j FileJob) checkSameCluster(ctx context.Context, uid string) error {
 	if len(old) == 0 || slices.Contains(old, uid) {
 		return ctx.Err()
 	}
-	return &OverwriteError{Path: j.Path, reason: fmt.Sprintf("etcd may have lost its data, or is of another cluster: "+
-		"its namespace kube-system has the UID %s, and the file's has %s", uid, old[0])}
+	err := fmt.Errorf("%s is not replaced, because etcd may have lost its data, or is of another cluster: "+
+		"its namespace kube-system has the UID %s, and the file's has %s", j.Path, uid, old[0])
+	return command.WithHint(err, "restore etcd first; or write to another file: %s", j.toAnotherFile())
 }
 
 // recipientsWithCluster returns the keys for a file that a later job may replace. They also note its cluster, because

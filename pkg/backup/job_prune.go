@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -18,11 +19,6 @@ type Pruned struct {
 	Warnings  []warning.Warning `json:"-"` // belong to the backup's verdict
 	Err       error             `json:"-"` // why not all old backups were deleted
 }
-
-// DeleteError means that the old files in a folder could not be listed or deleted.
-type DeleteError struct{ error }
-
-func (e DeleteError) Unwrap() error { return e.error }
 
 const mayLackData = "this snapshot may lack data that the older ones have"
 
@@ -49,7 +45,7 @@ func (j FileJob) prune(report *Report, id Identity, unknown error) *Pruned {
 		result, err := pruneSeries(report.Path, j.Keep)
 		p.Deleted, p.Bytes = append(p.Deleted, result.Deleted...), result.Bytes
 		if err != nil {
-			p.Err = DeleteError{err}
+			p.Err = command.WithHint(err, "allow this user to delete the files in this folder; the next backup tries again")
 		}
 		if len(result.Later) > 0 {
 			p.Notes = append(p.Notes, "not counted or deleted, because the revision or the time is after this backup's: "+store.FirstOf(result.Later))

@@ -2,11 +2,8 @@ package backup
 
 import (
 	"context"
-	"errors"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -23,10 +20,5 @@ func (o *Options) checkClusterUID(ctx context.Context, c *connect.Cluster, sourc
 	if o.toArchive() && o.archiveEtcd != "" {
 		expected.IsMain = o.archiveEtcd == "main"
 	}
-	err := expected.Check(ctx, sources)
-	if errors.As(err, new(backup.UnexpectedError)) {
-		return cli.WithHint(err, "nothing was saved. Check that the kubeconfig or the addresses lead to the right etcd; to back up this one anyway: %s",
-			rerun.Without("--cluster-uid", "--overwrite"))
-	}
-	return explainBackup(ctx, c, err)
+	return explainBackup(ctx, c, expected.Check(ctx, sources))
 }

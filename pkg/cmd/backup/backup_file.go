@@ -49,13 +49,6 @@ func (o *Options) runFile(ctx context.Context, c *connect.Cluster, sources []etc
 	progress := render.NewProgress(o.ErrOut, render.Detect(o.ErrOut, o.Getenv, o.Colors), "snapshot")
 	report, pruned, err := o.fileJob(c, sources, progress).Run(ctx)
 	progress.Done()
-	if refusal, ok := errors.AsType[*backup.OverwriteError](err); ok {
-		elsewhere := rerun.Set("--file", rerun.File).Without("--overwrite", o.file)
-		if refusal.Unknown {
-			return cli.WithHint(err, "write to another file: %s", elsewhere)
-		}
-		return cli.WithHint(err, "restore etcd first; or write to another file: %s", elsewhere)
-	}
 	if err != nil {
 		return explainBackup(ctx, c, err)
 	}

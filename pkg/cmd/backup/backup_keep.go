@@ -27,9 +27,6 @@ func (o *Options) finishPruning(p *backup.Pruned) (warnings []warning.Warning, e
 		return p.Warnings, nil
 	}
 	hinted := withDamageHint(withSignedHint(p.Err))
-	if errors.As(p.Err, new(backup.DeleteError)) {
-		hinted = cli.WithHint(p.Err, "allow this user to delete the files in this folder; the next backup tries again")
-	}
 	cause := hinted
 	if errors.As(cause, new(*cli.UsageError)) { // its exit code would say that nothing was done
 		cause = errors.New(cause.Error())
