@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,14 +16,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // applyFlags are the flags of "kubectl etcd tune --apply".
@@ -134,42 +128,17 @@ func canApply(c discover.Cluster) error {
 
 var printPatch = command.New(command.Cluster, "tune", "--suggest", "-o", "patch")
 
-// applied is the plan or the result of --apply.
-type applied struct {
-	Flags   rollout.Flags  `json:"flags"` // with an empty value if it is removed
-	Steps   []rollout.Step `json:"restarts"`
-	Kubeadm bool           `json:"clusterConfiguration"` // it changes too
-	DryRun  bool           `json:"dryRun,omitempty"`
-	Disarm  bool           `json:"clearsAlarm,omitempty"` // etcd is full, and its alarm is cleared at the end
-	// Remaining are the members that still need the values, after --on-node.
-	Remaining []string `json:"remainingMembers,omitempty"`
-	// NotKept says why kubeadm's configuration was not updated.
-	NotKept string `json:"clusterConfigurationError,omitempty"`
-	// Warnings are what tune and health will say about the values.
-	Warnings []warning.Warning `json:"warnings,omitempty"`
-
-	saved     rollout.Flags // what kubeadm's configuration gets
-	untouched bool          // nothing had to be changed
-	members   int
-	unready   string // the nodes whose API server is not ready after the alarm
-}
-
-// idle reports whether there is nothing to confirm.
-func (a applied) idle() bool { return len(a.Steps) == 0 && !a.Kubeadm && !a.Disarm }
-
 func (o *tuneOptions) runApply(ctx context.Context) error {
 	s := &site{timeout: o.Timeout, shells: cli.PodShells{Session: o.Session, Image: o.HelperImage}}
 	defer s.close(ctx)
 	if err := o.reach(ctx, s); err != nil {
 		return o.unreached(ctx, err)
 	}
-	// The lock of a killed command lasts as long as its node may restart the member, and restart it again.
-	held := &lock.Lock{Members: s.members, Work: lock.Restart, Longer: 2 * o.giveUpAfter, Timeout: o.Timeout,
-		Notice: func(text string) { o.Warn(warning.Advisory("%s", text)) }}
-	defer held.Release(ctx)
-	s.nodes.Hold = held.Hold
-	plan, err := o.planApply(ctx, s, held)
-	if errors.Is(err, rollout.ErrUnhealthy) && s.kubernetes == nil && !o.OnNode && len(o.Endpoints) == 0 { // status would need a kubeconfig
+	apply := o.newApply(s)
+	defer apply.Close(ctx)
+	plan, err := apply.Plan(ctx)
+	statusFails := s.kubernetes == nil && !o.OnNode && len(o.Endpoints) == 0 // it would need a kubeconfig
+	if errors.Is(err, rollout.ErrUnhealthy) && statusFails {
 		return cli.WithHints(err, cli.OnNodeHint, command.Textf("when it is fixed, run this again: %s", cli.SameAgain))
 	}
 	if err != nil {
@@ -179,7 +148,11 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 		return err
 	}
 	if !o.dryRun {
-		if err := o.carryOut(ctx, s, held, &plan); err != nil {
+		err := apply.Run(ctx, &plan, func() error { return o.Agreed(ctx, applyQuestion(plan), o.yes) })
+		if plan.Interrupted {
+			o.Noticef("%s", command.Textf("a restart that has begun goes on, and the members may differ now; to finish: %s", cli.SameAgain).With(o.HintFlags))
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -190,96 +163,20 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 	return err
 }
 
-// admit refuses a cluster whose members can't be restarted, and takes the lock. It returns the members as they are then.
-func (o *tuneOptions) admit(ctx context.Context, s *site, held *lock.Lock) (overview etcd.Overview, err error) {
-	if err := s.nodes.Failure(); err != nil { // of a run that was interrupted
-		if !o.dryRun {
-			err = errors.Join(err, s.nodes.Forget(ctx))
-		}
-		return overview, errors.Join(errors.New("an earlier run has failed"), err)
+// newApply returns the change that the flags describe.
+func (o *tuneOptions) newApply(s *site) *rollout.Apply {
+	apply := &rollout.Apply{
+		Nodes: s.nodes, Members: s.members, Observe: s.observe,
+		Given: o.given, OneNode: o.here(), Force: o.force, DryRun: o.dryRun, GiveUpAfter: o.giveUpAfter, Timeout: o.Timeout,
+		Notice: func(text string) { o.NoticeWrapped("%s", text) }, Warn: o.Warn, Heed: o.Heed,
+		Suggest: func(context.Context) (rollout.Flags, error) {
+			return nil, cli.WithHint(errors.New("nothing was changed, because measuring needs Kubernetes"), "set values of your own: %s", rerun.Set("--set", rerun.Flag))
+		},
 	}
-	if !o.dryRun && slices.ContainsFunc(s.nodes.Nodes, func(n *rollout.Node) bool { return n.Quorum }) { // or else it would only time out
-		if err := held.Hold(ctx); err != nil {
-			return overview, err
-		}
+	if s.kubernetes != nil {
+		apply.ConfigMaps, apply.Suggest = s.kubernetes.Client.CoreV1(), o.suggested
 	}
-	if err := rollout.AdmitNodes(s.nodes.Nodes); err != nil {
-		return overview, err
-	}
-	if overview, err = s.observe(ctx); err != nil { // a member that has just restarted may not answer yet: the nodes say who is healthy
-		return overview, err
-	}
-	if o.here() {
-		return overview, rollout.AdmitOne(overview, o.force)
-	}
-	return overview, rollout.Admit(s.nodes.Nodes, overview, o.force)
-}
-
-// planApply chooses the flags, and refuses what can't work.
-func (o *tuneOptions) planApply(ctx context.Context, s *site, held *lock.Lock) (plan applied, err error) {
-	nodes := s.nodes
-	overview, refusal := o.admit(ctx, s, held)
-	if refusal != nil && (len(o.given) == 0 || !errors.Is(refusal, rollout.ErrNoSpare)) { // given values may need no restart
-		return plan, refusal
-	}
-	nodes.Full = rollout.Full(overview)
-	plan = applied{Flags: o.given, DryRun: o.dryRun, members: rollout.Count(overview)}
-	switch unfinished := nodes.Unfinished(); {
-	case unfinished != nil && (len(o.given) == 0 || maps.Equal(unfinished, o.given)):
-		o.NoticeWrapped("going on with an interrupted run, which sets %s", unfinished.Describe())
-		plan.Flags = unfinished
-	case unfinished != nil:
-		o.Warn(warning.Advisory("an interrupted run is given up, so only some members may have %s", unfinished.Describe()))
-	case len(o.given) > 0 || nodes.Full:
-	case s.kubernetes == nil:
-		return plan, cli.WithHint(errors.New("nothing was changed, because measuring needs Kubernetes"), "set values of your own: %s", rerun.Set("--set", rerun.Flag))
-	default:
-		held.Release(ctx) // measuring may ask for pods
-		if plan.Flags, err = o.suggested(ctx); err != nil || len(plan.Flags) == 0 {
-			return plan, err
-		}
-	}
-	if err := errors.Join(rollout.CheckRoom(plan.Flags, overview), rollout.CheckLimits(plan.Flags), nodes.Check(ctx, plan.Flags)); err != nil {
-		return plan, err
-	}
-	if plan.Steps, err = rollout.NewPlan(nodes.Nodes, plan.Flags); err != nil {
-		return plan, err
-	}
-	if refusal != nil && len(plan.Steps) > 0 {
-		return plan, refusal
-	}
-	if len(o.given) > 0 && rollout.ShortensTimeout(nodes.Nodes, plan.Flags) {
-		o.Warn(warning.Advisory("this shortens the election timeout, and the network was not measured. Below ten round trips, the members may keep electing leaders"))
-	}
-	if plan.saved = plan.Flags; len(o.given) == 0 { // only the user may choose a flag that breaks a later upgrade
-		plan.saved = rollout.Lasting(plan.Flags)
-	}
-	plan.Warnings = rollout.Risks(nodes.Nodes, overview, plan.Flags)
-	if quota, _ := plan.Flags.Quota(); o.here() {
-		plan.Remaining = slices.DeleteFunc(rollout.Lacking(quota, overview.Members), func(name string) bool { return name == nodes.Nodes[0].Member })
-	}
-	if len(plan.Remaining) > 0 {
-		return plan, nil
-	}
-	plan.Disarm = nodes.Full
-	if plan.Kubeadm, err = s.remember(ctx, plan.saved, true); err != nil && plan.survivesKubernetes(s) {
-		plan.Kubeadm, err = true, ctx.Err()
-	}
-	return plan, err
-}
-
-// survivesKubernetes reports whether the plan is carried out although no API server may work.
-func (a applied) survivesKubernetes(s *site) bool { return a.Disarm || s.kubernetes == nil }
-
-// remember is [rollout.Remember], with the kubeconfig or else through a node.
-func (s *site) remember(ctx context.Context, flags rollout.Flags, dryRun bool) (changed bool, err error) {
-	if len(flags) == 0 {
-		return false, nil
-	}
-	if s.kubernetes == nil {
-		return s.nodes.Remember(ctx, flags, dryRun)
-	}
-	return rollout.Remember(ctx, s.kubernetes.Client.CoreV1(), flags, dryRun)
+	return apply
 }
 
 // suggested measures the cluster, and returns what --suggest would set.
@@ -312,76 +209,12 @@ func (o *tuneOptions) suggested(ctx context.Context) (rollout.Flags, error) {
 	return flags, errors.Join(screen.Flush(), err)
 }
 
-// carryOut asks, restarts the members, clears the alarm, and updates kubeadm's configuration. plan then has what was done.
-func (o *tuneOptions) carryOut(ctx context.Context, s *site, held *lock.Lock, plan *applied) (err error) {
-	if plan.idle() {
-		plan.untouched = true
-		return s.nodes.Forget(ctx)
-	}
-	question := "Update kubeadm's ClusterConfiguration?"
+func applyQuestion(plan rollout.Plan) string {
 	switch {
 	case len(plan.Steps) > 0:
-		question = "Restart etcd's members with these changes, one at a time?"
+		return "Restart etcd's members with these changes, one at a time?"
 	case plan.Disarm:
-		question = "Clear the alarm NOSPACE?"
+		return "Clear the alarm NOSPACE?"
 	}
-	held.Release(ctx) // a question that nobody answers must not keep a recovery away
-	if err := o.Agreed(ctx, question, o.yes); err != nil {
-		return err
-	}
-	if err := held.Hold(ctx); err != nil {
-		return err
-	}
-	if plan.Steps, err = s.nodes.Run(ctx, plan.Flags, o.giveUpAfter); err != nil {
-		return o.stopped(ctx, held, err)
-	}
-	if len(plan.Remaining) == 0 {
-		if err := o.finish(ctx, s, plan); err != nil {
-			return err
-		}
-	}
-	if err := s.nodes.Forget(ctx); err != nil {
-		return err
-	}
-	if plan.Disarm {
-		plan.unready = s.nodes.Unready()
-	}
-	return nil
-}
-
-// comeback is how long etcd, and then an API server, may take to work after the last restart.
-const comeback = time.Minute
-
-// finish does what needs all members to have the new values.
-func (o *tuneOptions) finish(ctx context.Context, s *site, plan *applied) error {
-	if _, set := plan.Flags.Quota(); set { // also without an alarm before: etcd may have become full meanwhile
-		if err := rollout.Reopen(ctx, s.members, comeback); err != nil {
-			return err
-		}
-	}
-	var err error
-	node.Patience{Limit: comeback, Quiet: comeback / 6, Notice: func(text string) { o.Noticef("%s", text) }}.Reconnect(ctx, "the API server", func() bool {
-		_, err = s.remember(ctx, plan.saved, false)
-		return !rollout.MayPass(err)
-	})
-	switch {
-	case err == nil || ctx.Err() != nil:
-		return ctx.Err()
-	case plan.survivesKubernetes(s):
-		plan.NotKept = etcd.Shorten(err)
-		o.Heed(warning.Shortfall("kubeadm's configuration was not updated: %s", plan.NotKept)) // the result shows it
-		return nil
-	}
-	return cli.WithHint(err, "the members have the new values, but an upgrade would lose them; when that is fixed, run this again: %s", cli.SameAgain)
-}
-
-// stopped returns the error that has ended the restarts. It leaves the lock in place if a restart may be going on.
-func (o *tuneOptions) stopped(ctx context.Context, held *lock.Lock, err error) error {
-	if ctx.Err() != nil || errors.Is(err, rollout.ErrUnreached) {
-		held.Leave()
-	}
-	if ctx.Err() != nil {
-		o.Noticef("%s", command.Textf("a restart that has begun goes on, and the members may differ now; to finish: %s", cli.SameAgain).With(o.HintFlags))
-	}
-	return err
+	return "Update kubeadm's ClusterConfiguration?"
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // viewApplyPlan shows the change to each manifest, in the order of the restarts.
-func viewApplyPlan(s *render.Screen, plan applied, flags command.Flags) {
+func viewApplyPlan(s *render.Screen, plan rollout.Plan, flags command.Flags) {
 	for i, step := range plan.Steps {
 		title := fmt.Sprintf("%d. %s", i+1, step.Member)
 		if step.Leader {
@@ -31,7 +31,7 @@ func viewApplyPlan(s *render.Screen, plan applied, flags command.Flags) {
 	if n := len(plan.Steps); n > 0 && plan.Steps[n-1].Pass > 1 {
 		s.Text(0, "members restart twice, because the old and the new timeouts don't fit together", render.Plain)
 	}
-	if len(plan.Steps) > 0 && plan.members < 3 {
+	if len(plan.Steps) > 0 && plan.Members < 3 {
 		s.Text(0, "Kubernetes' API is down while a member restarts", render.Warn)
 	}
 	if plan.Disarm {
@@ -43,7 +43,7 @@ func viewApplyPlan(s *render.Screen, plan applied, flags command.Flags) {
 	if plan.Kubeadm {
 		viewSaved(s, plan)
 	}
-	if !plan.idle() {
+	if !plan.Idle() {
 		viewAtUpgrade(s, plan, flags)
 		cli.ViewWarnings(s, plan.Warnings)
 		s.Line()
@@ -51,23 +51,23 @@ func viewApplyPlan(s *render.Screen, plan applied, flags command.Flags) {
 }
 
 // viewSaved shows the change to kubeadm's configuration.
-func viewSaved(s *render.Screen, plan applied) {
-	if args := plan.saved.Args(); len(args) > 0 {
+func viewSaved(s *render.Screen, plan rollout.Plan) {
+	if args := plan.Saved.Args(); len(args) > 0 {
 		what := "these values"
 		if len(args) < len(plan.Flags) {
 			what = strings.Join(args, " ")
 		}
 		s.Text(0, "kubeadm's ClusterConfiguration gets "+what+", so that an upgrade keeps them", render.Plain)
 	}
-	if removed := plan.saved.Removed(); len(removed) > 0 {
+	if removed := plan.Saved.Removed(); len(removed) > 0 {
 		s.Text(0, "kubeadm's ClusterConfiguration loses "+strings.Join(removed, " "), render.Plain)
 	}
 }
 
 // viewAtUpgrade shows the flags that an upgrade by kubeadm drops, brings back or fails with.
-func viewAtUpgrade(s *render.Screen, plan applied, flags command.Flags) {
+func viewAtUpgrade(s *render.Screen, plan rollout.Plan, flags command.Flags) {
 	for _, r := range rollout.Obsolete(plan.Flags) {
-		if plan.saved[r.Flag] == "" {
+		if plan.Saved[r.Flag] == "" {
 			s.Text(0, fmt.Sprintf("note: etcd %s doesn't start with --%s, so it is not saved in kubeadm's configuration; the next upgrade drops it", r.In, r.Flag), render.Plain)
 		} else {
 			viewObsolete(s, obsolete{Removal: r, Saved: true}, flags)
@@ -80,21 +80,22 @@ func viewAtUpgrade(s *render.Screen, plan applied, flags command.Flags) {
 	}
 }
 
-func viewApplied(s *render.Screen, plan applied, flags command.Flags) {
+func viewApplied(s *render.Screen, plan rollout.Plan, flags command.Flags) {
 	values := plan.Flags.Describe()
-	have := fmt.Sprintf(": %d of %d members", plan.members-len(plan.Remaining), plan.members)
-	if plan.NotKept == "" && len(plan.Remaining) == 0 && len(plan.saved) == len(plan.Flags) {
+	have := fmt.Sprintf(": %d of %d members", plan.Members-len(plan.Remaining), plan.Members)
+	if plan.NotKept == "" && len(plan.Remaining) == 0 && len(plan.Saved) == len(plan.Flags) {
 		have += " and kubeadm's configuration"
 	}
 	if have += " have " + values; plan.Disarm {
 		have += "; etcd takes writes again"
 	}
+	nothingToDo := plan.Untouched || plan.DryRun && plan.Idle()
 	switch {
 	case len(plan.Flags) == 0:
 		s.Line(render.Cell{Text: "nothing was changed: no value is suggested"})
-	case (plan.untouched || plan.DryRun && plan.idle()) && len(plan.Flags.Args()) == 0:
+	case nothingToDo && len(plan.Flags.Args()) == 0:
 		s.Text(0, "nothing was changed: no member has "+strings.Join(plan.Flags.Removed(), " or ")+", and neither has kubeadm's configuration", render.Plain)
-	case plan.DryRun && !plan.idle():
+	case plan.DryRun && !plan.Idle():
 		cli.NothingChanged(s)
 	case len(plan.Remaining) > 0:
 		s.Say(2, s.State("not finished", render.Warn), render.Cell{Text: have, Tone: render.Strong})
@@ -110,7 +111,7 @@ func viewApplied(s *render.Screen, plan applied, flags command.Flags) {
 	default:
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: have, Tone: render.Strong})
 	}
-	if plan.unready != "" {
-		s.Text(0, "note: the API server on "+plan.unready+" is not ready yet; the kubelet restarts one that has crashed within five minutes", render.Dim)
+	if plan.Unready != "" {
+		s.Text(0, "note: the API server on "+plan.Unready+" is not ready yet; the kubelet restarts one that has crashed within five minutes", render.Dim)
 	}
 }

@@ -1,4 +1,4 @@
-package inspect
+package rollout
 
 import (
 	"context"
@@ -12,12 +12,9 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 func TestApplyAsksWithoutTheLock(t *testing.T) {
@@ -33,10 +30,11 @@ func TestApplyAsksWithoutTheLock(t *testing.T) {
 	if err := held.Hold(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	s, _, _ := clitest.NewSession(nil)
-	o := &tuneOptions{Target: cli.NewTarget(s)}
-	clitest.CheckUsage(t, "the question", o.carryOut(t.Context(), nil, held, &applied{Kubeadm: true}), "this needs confirmation")
-	wantHolder("at the question", 0)
+	declined := errors.New("no")
+	confirm := func() error { wantHolder("at the question", 0); return declined }
+	if err := (&Apply{lock: held}).Run(t.Context(), &Plan{Kubeadm: true}, confirm); !errors.Is(err, declined) {
+		t.Errorf("got %v, want the answer", err)
+	}
 	if err := held.Hold(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -51,18 +49,18 @@ func TestApplyLeavesTheLockWhileARestartMayGoOn(t *testing.T) {
 		err  error
 		want lock.Work
 	}{
-		{t.Context(), rollout.ErrRolledBack, 0}, {t.Context(), rollout.ErrUnreached, lock.Restart}, {interrupted, context.Canceled, lock.Restart},
+		{t.Context(), ErrRolledBack, 0}, {t.Context(), ErrUnreached, lock.Restart}, {interrupted, context.Canceled, lock.Restart},
 	} {
 		members := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Sources()
 		held := &lock.Lock{Members: members, Work: lock.Restart, Timeout: 20 * time.Second}
 		if err := held.Hold(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		s, _, _ := clitest.NewSession(nil)
-		err := (&tuneOptions{Target: cli.NewTarget(s)}).stopped(test.ctx, held, test.err)
-		held.Release(test.ctx)
-		if h, lookErr := lock.Look(t.Context(), members, held.Timeout); !errors.Is(err, test.err) || lookErr != nil || h.Work != test.want {
-			t.Errorf("after %q, the holder is %q, want %q: %v, %v", test.err, h.Work, test.want, err, lookErr)
+		apply := &Apply{lock: held}
+		apply.leaveLockIfRestarting(test.ctx, test.err)
+		apply.Close(test.ctx)
+		if h, err := lock.Look(t.Context(), members, held.Timeout); err != nil || h.Work != test.want {
+			t.Errorf("after %q, the holder is %q, want %q: %v", test.err, h.Work, test.want, err)
 		}
 	}
 }
@@ -73,10 +71,13 @@ func TestApplyIsIncompleteWithoutKubeadmsConfiguration(t *testing.T) {
 	api.PrependReactor("get", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) {
 		return true, nil, apierrors.NewForbidden(schema.GroupResource{Resource: "configmaps"}, "kubeadm-config", errors.New("no role"))
 	})
-	s, _, _ := clitest.NewSession(nil)
-	plan := &applied{Disarm: true, saved: rollout.Flags{"snapshot-count": "5000"}}
-	err := (&tuneOptions{Target: cli.NewTarget(s)}).finish(t.Context(), &site{kubernetes: &connect.Kubernetes{Client: api}}, plan)
-	if err != nil || plan.NotKept == "" || len(s.Shortfalls()) != 1 {
-		t.Errorf("error %v, not kept: %q, shortfalls: %v", err, plan.NotKept, s.Shortfalls())
+	var heeded []warning.Warning
+	apply := &Apply{Nodes: &Rollout{}, ConfigMaps: api.CoreV1(), Heed: func(w ...warning.Warning) { heeded = w }}
+	plan := &Plan{Disarm: true, Saved: Flags{"snapshot-count": "5000"}}
+	if err := apply.finish(t.Context(), plan); err != nil || plan.NotKept == "" {
+		t.Errorf("error %v, not kept: %q", err, plan.NotKept)
+	}
+	if len(heeded) != 1 || !heeded[0].IsShortfall() {
+		t.Errorf("warnings: %v, want a shortfall", heeded)
 	}
 }
