@@ -24,7 +24,6 @@ import (
 // exceptions are the short fixed limits that are no deadline of a remote call, each with the reason.
 var exceptions = map[string]string{
 	"pkg/cmd/backup/metrics.go: WithTimeout(time.Second)":        "it closes our own server",
-	"pkg/cmd/maintain/member.go: After(time.Second)":             "a poll interval",
 	"pkg/node/job.go: PollUntilContextTimeout(time.Second / 20)": "a poll interval",
 	"pkg/node/shell.go: After(time.Second)":                      "it waits for our own goroutine, after the program has ended",
 	"pkg/tune/rollout/recovery.go: Take(time.Second)":            "a lock on this machine",

@@ -22,6 +22,8 @@ type DisarmOptions struct {
 	Corrupt bool
 	// Force disarms NOSPACE even if a database is at its quota or near it.
 	Force bool
+	// ThroughEtcdctl means that the members have no client. etcdctl can only disarm all alarms.
+	ThroughEtcdctl bool
 }
 
 // DisarmPlan lists the alarms that would be disarmed. If it has Refusals, none are
@@ -65,6 +67,12 @@ func PlanDisarm(overview etcd.Overview, options DisarmOptions) DisarmPlan {
 	default:
 		p.Kept = corrupt
 		p.Warnings = append(p.Warnings, warning.Advisory("the alarm CORRUPT stays: %s", keepCorrupt().Reason))
+		if options.ThroughEtcdctl {
+			p.Refusals = append(p.Refusals, Refusal{
+				Reason:  "the etcdctl in the pods would disarm CORRUPT too",
+				Instead: command.Textf("log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "alarm", "disarm", "--on-node")),
+			})
+		}
 	}
 	return p
 }

@@ -286,3 +286,29 @@ func memberIDs(overview etcd.Overview) (ids []etcd.ID) {
 	slices.Sort(ids)
 	return slices.Compact(ids) // a member may have two endpoints
 }
+
+// Includes reports whether a step has this action.
+func (p DefragPlan) Includes(action Action) bool {
+	return slices.ContainsFunc(p.Steps, func(s DefragStep) bool { return s.Action == action })
+}
+
+// Defragmented returns the names of the members that the plan defragments, in order.
+func (p DefragPlan) Defragmented() (names []string) {
+	for _, step := range p.Steps {
+		if step.Action == ActionDefrag {
+			names = append(names, step.Member)
+		}
+	}
+	return names
+}
+
+// Estimate returns how long the plan takes with a pause of settle between members, and how much of that is waiting.
+func (p DefragPlan) Estimate(settle time.Duration) (takes, waits time.Duration) {
+	for _, step := range p.Steps {
+		if step.Action == ActionDefrag {
+			takes += step.Pause
+		}
+	}
+	waits = time.Duration(max(len(p.Defragmented())-1, 0)) * settle
+	return takes + waits, waits
+}

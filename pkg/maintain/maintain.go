@@ -4,7 +4,8 @@
 // Every change has two parts. A Plan function, such as PlanDefrag, is pure: it takes what was
 // observed, and returns the steps, warnings, and the reasons not to start. Then a function such as
 // Defrag runs the steps. It observes the cluster before each one, and stops at the first thing that
-// is not as planned.
+// is not as planned. For the members, [PlanChange] adds what only other machines and the lock can tell,
+// and [PlanForOwner] plans for a distribution that changes them itself.
 package maintain
 
 import (

@@ -101,3 +101,30 @@ func listOf(overview etcd.Overview) (list []etcd.Member) {
 	}
 	return list
 }
+
+// DoneText says in a few words what the steps that are done have changed.
+func (r MemberReport) DoneText() string {
+	var texts []string
+	for _, step := range r.Done {
+		switch step.Action {
+		case ActionMove:
+			texts = append(texts, step.To+" leads")
+		case ActionAdd:
+			kind := "voter"
+			if step.Learner {
+				kind = "learner"
+			}
+			texts = append(texts, step.Member+" is added as a "+kind)
+		case ActionPromote:
+			texts = append(texts, step.Member+" is a voter")
+		default:
+			texts = append(texts, step.Member+" is removed")
+		}
+	}
+	return strings.Join(texts, ", ")
+}
+
+// Removed reports whether a member was removed.
+func (r MemberReport) Removed() bool {
+	return slices.ContainsFunc(r.Done, func(s MemberStep) bool { return s.Action == ActionRemove })
+}

@@ -179,15 +179,10 @@ func (o *alarmDisarmOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	o.plan.ThroughEtcdctl = c.Transport == connect.Exec
 	done := disarming{Cluster: c.Name, Namespace: c.Namespace, Plan: maintain.PlanDisarm(overview, o.plan)}
 	if o.plan.Corrupt {
 		done.Plan.Refusals = append(done.Plan.Refusals, o.guard.Refusals(ctx, &o.Target, c, overview)...)
-	}
-	if c.Transport == connect.Exec && len(done.Plan.Alarms) > 0 && len(done.Plan.Kept) > 0 {
-		done.Plan.Refusals = append(done.Plan.Refusals, maintain.Refusal{
-			Reason:  "the etcdctl in the pods would disarm CORRUPT too",
-			Instead: command.Textf("log in to a control plane node, and run there as root: %s", command.New(command.Nothing, "alarm", "disarm", "--on-node")),
-		})
 	}
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings, done.Plan.Before)
 	p := cli.Proposal{

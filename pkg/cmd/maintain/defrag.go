@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -163,15 +162,15 @@ func (o *defragOptions) run(ctx context.Context) (err error) {
 	if !done.Plan.Empty() && len(done.Plan.Refusals) == 0 { // --overrule would not help against those
 		done.Plan.Refusals = o.guard.Refusals(ctx, &o.Target, c, found.Overview)
 	}
-	if includes(done.Plan, maintain.ActionDisarm) && !o.Given("settle") { // no lease can be renewed in a full etcd
+	if done.Plan.Includes(maintain.ActionDisarm) && !o.Given("settle") { // no lease can be renewed in a full etcd
 		o.settle = 0
 	}
-	done.Takes, done.Waits = o.estimate(done.Plan)
+	done.Takes, done.Waits = done.Plan.Estimate(o.settle)
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
 	p := cli.Proposal{
 		Result: render.Object{Kind: "Defragmentation", Name: c.Name, Value: &done}, View: func(s *render.Screen) { viewDefragPlan(s, done) },
 		Idle: done.Plan.Empty(), Refusals: done.Plan.Refusals, NotDone: "not defragmented",
-		Question: fmt.Sprintf("%s of %s?", headline(done.Plan, strings.Join(defragged(done.Plan), ", ")), o.Place(c)),
+		Question: fmt.Sprintf("%s of %s?", headline(done.Plan, strings.Join(done.Plan.Defragmented(), ", ")), o.Place(c)),
 	}
 	if agreed, err := o.Propose(ctx, o.UpkeepFlags, p); !agreed {
 		return err
@@ -183,20 +182,8 @@ func (o *defragOptions) run(ctx context.Context) (err error) {
 		},
 	})
 	done.Report = &report
-	return errors.Join(o.Print(p.Result, func(s *render.Screen) { viewDefragReport(s, done) }), o.resumeHints(err, len(report.Members) > 0 && len(report.Members) < len(defragged(done.Plan))))
-}
-
-// estimate returns how long a plan takes, and how much of that is waiting between members.
-func (o *defragOptions) estimate(plan maintain.DefragPlan) (takes, waits time.Duration) {
-	members := 0
-	for _, step := range plan.Steps {
-		if step.Action == maintain.ActionDefrag {
-			takes += step.Pause
-			members++
-		}
-	}
-	waits = time.Duration(max(members-1, 0)) * o.settle
-	return takes + waits, waits
+	halfway := len(report.Members) > 0 && len(report.Members) < len(done.Plan.Defragmented())
+	return errors.Join(o.Print(p.Result, func(s *render.Screen) { viewDefragReport(s, done) }), o.resumeHints(err, halfway))
 }
 
 // resumeHints adds the next steps to the error of a run that ended early. halfway means that some members are done.
@@ -215,20 +202,6 @@ func (o *defragOptions) resumeHints(err error, halfway bool) error {
 		rest = command.Textf("then run this again: %s", cli.SameAgain)
 	}
 	return cli.WithHints(err, command.Textf("make sure that all members are healthy: %s", cli.SeeStatus), rest)
-}
-
-// defragged returns the names of the members that a plan defragments, in order.
-func defragged(plan maintain.DefragPlan) (names []string) {
-	for _, step := range plan.Steps {
-		if step.Action == maintain.ActionDefrag {
-			names = append(names, step.Member)
-		}
-	}
-	return names
-}
-
-func includes(plan maintain.DefragPlan, action maintain.Action) bool {
-	return slices.ContainsFunc(plan.Steps, func(s maintain.DefragStep) bool { return s.Action == action })
 }
 
 // showEvent reports progress on stderr.

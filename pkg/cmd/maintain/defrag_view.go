@@ -37,7 +37,7 @@ func stepText(step maintain.DefragStep) string {
 
 // headline says what a plan does. members stands for those that it defragments.
 func headline(plan maintain.DefragPlan, members string) string {
-	switch compacts, defragments := includes(plan, maintain.ActionCompact), includes(plan, maintain.ActionDefrag); {
+	switch compacts, defragments := plan.Includes(maintain.ActionCompact), plan.Includes(maintain.ActionDefrag); {
 	case compacts && defragments:
 		return "delete the history, and defragment " + members
 	case compacts:
@@ -51,7 +51,7 @@ func headline(plan maintain.DefragPlan, members string) string {
 // viewDefragPlan shows the summary, the steps, the skipped members, and what prevents the plan.
 func viewDefragPlan(s *render.Screen, done defragmentation) {
 	plan := done.Plan
-	names := defragged(plan)
+	names := plan.Defragmented()
 	switch {
 	case plan.Empty() && len(plan.Refusals) == 0:
 		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": nothing needs to be defragmented", Tone: render.Strong})
@@ -59,7 +59,7 @@ func viewDefragPlan(s *render.Screen, done defragmentation) {
 		s.Say(2, s.State("unknown", render.Dim), render.Cell{Text: ": whether anything needs to be defragmented", Tone: render.Strong})
 	default:
 		gain := render.Bytes(plan.Gain)
-		if includes(plan, maintain.ActionCompact) { // the history is measured only if etcd is nearly full
+		if plan.Includes(maintain.ActionCompact) { // the history is measured only if etcd is nearly full
 			gain += " or more"
 		}
 		s.Line(render.Cell{Text: fmt.Sprintf("plan: %s of etcd %s, freeing about %s", headline(plan, etcd.Count(len(names), "member")), done.Cluster, gain), Tone: render.Strong})

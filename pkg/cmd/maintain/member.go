@@ -14,13 +14,10 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -57,18 +54,13 @@ func NewMemberCommand(s *cli.Session) *cobra.Command {
 type memberChange struct {
 	cli.Target
 	cli.UpkeepFlags
-	guard   cli.Guard
-	wait    time.Duration
-	told    string // the last reported state of a step
-	since   time.Time
-	cluster *connect.Cluster // once it is open
+	guard cli.Guard
+	wait  time.Duration
+	told  string // the last reported state of a step
+	since time.Time
 
-	wish  *wish            // nil if no member comes or goes
-	moves bool             // only the leader changes
+	wish  maintain.Change
 	found discover.Cluster // before it is opened
-	offer command.Text     // an easier way to the same change, which the plan mentions
-
-	outsiders []health.ControlNode // the servers without a member
 }
 
 // membership is the plan of a change and its result.
@@ -85,12 +77,10 @@ type membership struct {
 	// GoOn is the command for the remaining step, if only the old member was removed.
 	GoOn string `json:"goOn,omitempty"`
 	// Machine has the commands that add a new machine with kubeadm.
-	Machine []string      `json:"newMachine,omitempty"`
-	Notes   []string      `json:"notes,omitempty"`
-	list    []etcd.Member // when the plan was made
+	Machine []string `json:"newMachine,omitempty"`
+	Notes   []string `json:"notes,omitempty"`
+	planned maintain.ChangePlan
 	system  distro.System
-
-	misleading []string // the nodes on which another cluster would answer the new member
 }
 
 func (o *memberChange) addFlags(flags *pflag.FlagSet) {
@@ -98,31 +88,17 @@ func (o *memberChange) addFlags(flags *pflag.FlagSet) {
 	o.AddFlags(flags)
 }
 
-// planMembers plans a change from the members' state.
-type planMembers func(overview etcd.Overview) (maintain.MemberPlan, error)
-
-// planned returns a planMembers for the member that text names.
-func planned(text string, plan func(etcd.Overview, etcd.MemberView) maintain.MemberPlan) planMembers {
-	return func(overview etcd.Overview) (maintain.MemberPlan, error) {
-		view, err := maintain.FindMember(overview, text)
-		if err != nil {
-			return maintain.MemberPlan{}, err
-		}
-		return plan(overview, view), nil
-	}
-}
-
 // change checks the flags, plans, shows the plan, asks for confirmation, and runs it. next adds the
 // steps that follow.
-func (o *memberChange) change(ctx context.Context, refusal string, plan planMembers, next func(*connect.Cluster, *membership)) (err error) {
+func (o *memberChange) change(ctx context.Context, refusal string, next func(*connect.Cluster, *membership)) (err error) {
 	if err := o.Complete(nil); err != nil {
 		return err
 	}
 	o.AskOthers = true // the plan depends on every member
-	if o.wish != nil && o.wish.goes {
-		o.guard.Removes([]string{o.wish.old}, o.wish.new != nil)
-	} else if o.wish != nil {
-		o.guard.Removes(nil, o.wish.new != nil)
+	if o.wish.Removes() {
+		o.guard.Removes([]string{*o.wish.Member}, o.wish.Adds())
+	} else {
+		o.guard.Removes(nil, o.wish.Adds())
 	}
 	c, err := o.ConnectToChange(ctx, o.UpkeepFlags, "change the members of", o.ownersWay)
 	if err != nil {
@@ -134,114 +110,42 @@ func (o *memberChange) change(ctx context.Context, refusal string, plan planMemb
 		return err
 	}
 	if system := o.ownerOf(ctx, c, overview); system.Known() {
-		if err := o.guard.Check(ctx, &o.Target, c, overview); err != nil {
-			return err
-		}
-		if sources, strangers := etcd.WithoutStrangers(c.Sources(), overview); len(strangers) > 0 {
-			overview = etcd.Observe(ctx, sources, o.Timeout)
-		}
-		o.findOutsiders(ctx, system, c, overview)
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		return o.asked(system, c.Cluster, overview)
+		return o.asked(ctx, system, c, overview)
 	}
 	blocked := o.guard.Refusals(ctx, &o.Target, c, overview)
-	sources, strangers := etcd.WithoutStrangers(c.Sources(), overview)
-	if o.cluster = c; len(strangers) > 0 {
-		overview = etcd.Observe(ctx, sources, o.Timeout)
-	}
-	done := membership{Cluster: c.Name, Namespace: c.Namespace, Way: c.Transport, Notes: c.Notes}
-	for _, view := range overview.Members {
-		if view.Member != nil {
-			done.list = append(done.list, *view.Member)
-		}
-	}
-	done.Plan, err = plan(o.guard.Marked(overview))
+	facts := collect.MemberFacts(ctx, c, overview, o.Timeout)
+	facts.Overview, facts.Blocked = o.guard.Marked(facts.Overview), blocked
+	plan, err := maintain.PlanChange(ctx, o.wish, facts)
 	if err != nil {
 		return err
 	}
-	if len(blocked) > 0 { // the plan's own advice takes the data for sound
-		done.Plan.Steps, done.Plan.After, done.Plan.Refusals, done.Plan.Warnings = []maintain.MemberStep{}, done.Plan.Before, blocked, nil
-	} else if !o.offer.IsZero() {
-		done.Notes = append(slices.Clone(done.Notes), o.offer.With(o.HintFlags).String())
+	done := membership{Cluster: c.Name, Namespace: c.Namespace, Way: c.Transport, Notes: c.Notes, Plan: plan.MemberPlan, planned: plan}
+	if !plan.Offer.IsZero() {
+		done.Notes = append(slices.Clone(done.Notes), plan.Offer.With(o.HintFlags).String())
 	}
-	done.Plan.Warnings = append(done.Plan.Warnings, orphanedAPIServers(c, done.Plan)...)
-	done.misleading = misleading(ctx, c, overview, done.Plan)
-	for _, node := range done.misleading {
-		done.Plan.Warnings = append(done.Plan.Warnings,
-			warning.Advisory("etcd on %s runs as another cluster, which the new member would join: stop it before the new member starts", node))
-	}
-	for _, name := range strangers {
-		done.Plan.Warnings = append(done.Plan.Warnings, warning.Advisory("%s runs as another cluster, so its member counts as lost; stop that etcd yourself, "+
-			"because what is written there is lost to this cluster", name))
-	}
-	o.refuseIfLocked(ctx, sources, &done.Plan)
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
 	p := cli.Proposal{
 		Result: render.Object{Kind: "MemberChange", Name: c.Name, Value: &done}, View: func(s *render.Screen) { viewMembership(s, done) },
 		Idle: done.Plan.Empty(), Refusals: done.Plan.Refusals, NotDone: refusal,
 		Question: fmt.Sprintf("change the members of %s?", o.Place(c)),
 	}
-	if next != nil && p.Idle && len(p.Refusals) == 0 && !o.DryRun {
+	alreadyDone := p.Idle && len(p.Refusals) == 0
+	if next != nil && alreadyDone && !o.DryRun {
 		next(c, &done)
 	}
 	if agreed, err := o.Propose(ctx, o.UpkeepFlags, p); !agreed {
 		return err
 	}
-	err = o.carryOut(ctx, c, sources, &done, next)
+	err = o.carryOut(ctx, c, facts.Sources, &done, next)
 	return errors.Join(o.Print(p.Result, p.View), err)
 }
 
-// refuseIfLocked lets a plan show that another kind of command is at work. The lock of a member command may be that of a
-// killed one, which the run takes over.
-func (o *memberChange) refuseIfLocked(ctx context.Context, sources []etcd.Source, plan *maintain.MemberPlan) {
-	if plan.Empty() {
-		return
-	}
-	holder, err := lock.Look(ctx, sources, o.Timeout)
-	if err != nil && len(plan.Refusals) == 0 {
-		plan.Warnings = append(plan.Warnings, warning.Advisory("it is not known whether another command is at work, so the run may refuse: %s", etcd.Shorten(err)))
-	}
-	if holder.Work != 0 && holder.Work != lock.Change {
-		plan.Refusals = append(plan.Refusals, maintain.Refusal{
-			Reason:  fmt.Sprintf("%s (if it was killed, the lock ends in %s)", holder.Work, holder.Left),
-			Instead: command.Textf("wait until it has finished, or stop it; then run this again: %s", rerun.Same()),
-		})
-	}
-}
-
-// orphanedAPIServers returns a warning for each API server that reaches etcd only through the member to be
-// removed.
-func orphanedAPIServers(c *connect.Cluster, plan maintain.MemberPlan) (warnings []warning.Warning) {
-	if c.Kubernetes == nil {
-		return nil
-	}
-	for _, step := range plan.Steps {
-		at := slices.IndexFunc(c.Pods, func(p discover.Pod) bool { return slices.Equal(p.PeerURLs, step.PeerURLs) })
-		if step.Action != maintain.ActionRemove || at < 0 {
-			continue
-		}
-		names, ours := collect.Dependents(c.Kubernetes.APIServers, c.Pods[at], c.Kubernetes.Host)
-		if len(names) == 0 {
-			continue
-		}
-		text := fmt.Sprintf("%s uses only the member %s, and fails without it", strings.Join(names, ", "), step.Member)
-		if ours {
-			text += "; it is the API server that you are talking to"
-		}
-		warnings = append(warnings, warning.Advisory("%s", text))
-	}
-	return warnings
-}
-
 func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, sources []etcd.Source, done *membership, next func(*connect.Cluster, *membership)) error {
-	report, err := maintain.ChangeMembers(ctx, sources, done.Plan, maintain.MemberRun{Timeout: o.Timeout, Wait: o.wait, OnEvent: o.showEvent})
-	if err == nil {
-		if err = o.waitHealthy(ctx, c, done.Plan, &report); err != nil {
-			report.Finished, report.Progress = false, doneText(report.Done)+", but not all voters were seen healthy"
-		}
+	var observeAgain func(context.Context) (etcd.Overview, error)
+	if c.Transport == connect.OnNode || c.Transport == connect.PortForward || c.Transport == connect.Exec {
+		observeAgain = o.observeAgain
 	}
+	report, err := done.planned.Run(ctx, sources, maintain.MemberRun{Timeout: o.Timeout, Wait: o.wait, OnEvent: o.showEvent}, observeAgain)
 	done.Report, done.GoOn = &report, o.resumeCommand(done.Plan, report)
 	if next != nil {
 		next(c, done)
@@ -255,7 +159,7 @@ func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, sources
 
 // resumeCommand returns the command that adds the new member if only the old one was removed.
 func (o *memberChange) resumeCommand(plan maintain.MemberPlan, report maintain.MemberReport) string {
-	if len(plan.Steps) == 0 || !removed(report.Done) || report.Added != nil {
+	if len(plan.Steps) == 0 || !report.Removed() || report.Added != nil {
 		return ""
 	}
 	add := plan.Steps[len(plan.Steps)-1]
@@ -265,39 +169,14 @@ func (o *memberChange) resumeCommand(plan maintain.MemberPlan, report maintain.M
 	return command.New(command.Cluster, "member", "add", add.Member, "--peer-urls", strings.Join(add.PeerURLs, ",")).With(o.HintFlags)
 }
 
-// waitHealthy waits for new voters that had no connection when the command began, because they had not started.
-// The next step may depend on them.
-func (o *memberChange) waitHealthy(ctx context.Context, c *connect.Cluster, plan maintain.MemberPlan, report *maintain.MemberReport) error {
-	promoted := slices.ContainsFunc(plan.Steps, func(s maintain.MemberStep) bool { return s.Action == maintain.ActionPromote })
-	if !promoted || c.Transport != connect.OnNode && c.Transport != connect.PortForward && c.Transport != connect.Exec {
-		return nil
-	}
-	bounded, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	for report.After == nil || report.After.Healthy < plan.After.Healthy {
-		select {
-		case <-bounded.Done():
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			return fmt.Errorf("%w: the change is done, but not all voters are healthy after a minute", maintain.ErrUnready)
-		case <-time.After(time.Second):
-		}
-		if shape, err := o.observeAgain(bounded); err == nil {
-			report.After = &shape
-		}
-	}
-	return nil
-}
-
 // observeAgain looks at the members through new connections.
-func (o *memberChange) observeAgain(ctx context.Context) (maintain.Shape, error) {
+func (o *memberChange) observeAgain(ctx context.Context) (etcd.Overview, error) {
 	c, err := o.ConnectToRead(ctx, "")
 	if err != nil {
-		return maintain.Shape{}, err
+		return etcd.Overview{}, err
 	}
 	overview := etcd.Observe(ctx, c.Sources(), o.Timeout)
-	return maintain.ShapeOf(overview), c.Close()
+	return overview, c.Close()
 }
 
 // showEvent reports progress on stderr. It repeats the state of a step only when it has changed, or after a while.
@@ -329,7 +208,7 @@ func (o *memberChange) join(c *connect.Cluster, done *membership, node string) {
 		return
 	}
 	if len(list) == 0 { // the member was already added
-		list = done.list
+		list = done.planned.List
 	}
 	j := maintain.Joining{Member: *added, Node: node, InitialCluster: maintain.InitialCluster(list, added.ID, added.Name)}
 	if added.Learner {
@@ -351,7 +230,7 @@ func (o *memberChange) join(c *connect.Cluster, done *membership, node string) {
 		return
 	}
 	j.Layout = maintain.Layout{Manifest: layout.Manifest, DataDir: layout.DataDir, DataDirFlag: layout.DataDirFlag, LogDir: layout.LogDir}
-	j.Misleading = done.misleading
+	j.Misleading = done.planned.Misleading
 	done.Next = j.NodeSteps()
 	if c.Distro == "kubeadm" && c.Name == "main" {
 		done.Machine = kubeadmJoin()

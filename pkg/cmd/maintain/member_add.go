@@ -13,7 +13,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 )
@@ -94,9 +93,6 @@ func parsePeerURLs(texts []string) ([]string, error) {
 }
 
 func (o *memberAddOptions) run(ctx context.Context) error {
-	plan := func(overview etcd.Overview) (maintain.MemberPlan, error) {
-		return maintain.PlanAdd(overview, o.new), nil
-	}
-	o.wish = &wish{new: &o.new}
-	return o.change(ctx, "not added", plan, func(c *connect.Cluster, done *membership) { o.join(c, done, nodeOf(c.Cluster, o.new.Name)) })
+	o.wish = maintain.Change{Action: maintain.ActionAdd, New: o.new}
+	return o.change(ctx, "not added", func(c *connect.Cluster, done *membership) { o.join(c, done, nodeOf(c.Cluster, o.new.Name)) })
 }

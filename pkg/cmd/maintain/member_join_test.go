@@ -15,7 +15,8 @@ func TestPeerURLAddsNothingToTheManifest(t *testing.T) {
 		var o memberChange
 		o.Session = s
 		added := etcd.Member{ID: 2, Name: "b", PeerURLs: []string{"https://b:2380"}}
-		done := &membership{Plan: maintain.MemberPlan{Existing: &added}, list: []etcd.Member{{ID: 1, Name: "a", PeerURLs: []string{peer}}, added}}
+		done := &membership{Plan: maintain.MemberPlan{Existing: &added}}
+		done.planned.List = []etcd.Member{{ID: 1, Name: "a", PeerURLs: []string{peer}}, added}
 		if o.join(&connect.Cluster{}, done, "b"); (errOut.Len() > 0) != refused {
 			t.Errorf("%q: %q", peer, errOut)
 		}

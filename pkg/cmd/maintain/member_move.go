@@ -4,7 +4,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 )
@@ -17,20 +16,16 @@ const memberMoveExample = `  # Show which member would become the leader
 
 // newMemberMoveCommand builds "kubectl etcd member move-leader".
 func newMemberMoveCommand(s *cli.Session) *cobra.Command {
-	o := &memberChange{Target: cli.NewTarget(s), moves: true}
+	o := &memberChange{Target: cli.NewTarget(s)}
 	c := &cobra.Command{
 		Use: "move-leader [MEMBER]", Short: "Make another member the leader",
 		Example: memberMoveExample, Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			plan := func(overview etcd.Overview) (maintain.MemberPlan, error) {
-				return maintain.PlanMove(overview, nil), nil
-			}
+			o.wish.Action = maintain.ActionMove
 			if len(args) > 0 {
-				plan = planned(args[0], func(overview etcd.Overview, to etcd.MemberView) maintain.MemberPlan {
-					return maintain.PlanMove(overview, &to)
-				})
+				o.wish.Member = &args[0]
 			}
-			return o.change(c.Context(), "not moved", plan, nil)
+			return o.change(c.Context(), "not moved", nil)
 		},
 	}
 	o.addFlags(c.Flags())

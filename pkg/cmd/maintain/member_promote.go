@@ -33,7 +33,8 @@ func newMemberPromoteCommand(s *cli.Session) *cobra.Command {
 			if o.wait <= 0 {
 				return cli.RunThis(cli.Usagef("--wait must be more than 0"), rerun.Set("--wait", rerun.Duration))
 			}
-			return o.change(c.Context(), "not promoted", planned(args[0], maintain.PlanPromote), nil)
+			o.wish = maintain.Change{Action: maintain.ActionPromote, Member: &args[0]}
+			return o.change(c.Context(), "not promoted", nil)
 		},
 	}
 	c.Flags().DurationVar(&o.wait, "wait", 10*time.Minute, "maximum `TIME` for the learner to start and catch up")

@@ -26,8 +26,8 @@ func newMemberRemoveCommand(s *cli.Session) *cobra.Command {
 		Use: "remove MEMBER", Short: "Remove a member for good",
 		Long: memberRemoveLong, Example: memberRemoveExample, Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			o.wish = &wish{goes: true, old: args[0]}
-			return o.change(c.Context(), "not removed", planned(args[0], maintain.PlanRemove), nil)
+			o.wish = maintain.Change{Action: maintain.ActionRemove, Member: &args[0]}
+			return o.change(c.Context(), "not removed", nil)
 		},
 	}
 	o.addFlags(c.Flags())

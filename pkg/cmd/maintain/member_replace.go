@@ -3,7 +3,6 @@ package maintain
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,11 +11,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const memberReplaceExample = `  # Show the plan
@@ -48,7 +44,7 @@ type memberReplaceOptions struct {
 	name  string
 	join  bool
 	ssh   cli.SSHHosts
-	how   maintain.ReplaceOptions
+	force bool
 }
 
 // newMemberReplaceCommand builds "kubectl etcd member replace".
@@ -71,7 +67,7 @@ func newMemberReplaceCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.name, "name", "", "`NAME` of the new member (default that of the lost one)")
 	flags.StringSliceVar(&o.peers, "peer-urls", nil, "peer `URL` of the new member (default that in its manifest, or that of the lost one)")
 	flags.BoolVar(&o.join, "kubeadm-join", false, "only remove the member; kubeadm adds the new one when it joins the new machine")
-	cli.AddCheck(flags, &o.how.Force, rerun.Running, "the member may still run")
+	cli.AddCheck(flags, &o.force, rerun.Running, "the member may still run")
 	o.ssh.AddFlag(flags)
 	flags.DurationVar(&o.wait, "wait", 10*time.Minute, "maximum `TIME` for the new member to catch up")
 	o.addFlags(flags)
@@ -87,7 +83,7 @@ func (o *memberReplaceOptions) complete(names []string) (err error) {
 	switch {
 	case o.Given("ssh") && (len(o.ssh) == 0 || slices.Contains(o.ssh, "")):
 		return cli.RunThis(cli.Usagef("--ssh has an empty host"), rerun.Set("--ssh", rerun.Login))
-	case len(names) > 1 && o.how.Force:
+	case len(names) > 1 && o.force:
 		return cli.RunThis(cli.Usagef("--overrule running replaces one member at a time"), rerun.For(rerun.From(&names[0])))
 	case len(names) > 1 && len(o.ssh) == 0:
 		return cli.RunThis(cli.Usagef("several members can be replaced only with --ssh"), rerun.Set("--ssh", rerun.Login))
@@ -104,25 +100,12 @@ func (o *memberReplaceOptions) complete(names []string) (err error) {
 }
 
 func (o *memberReplaceOptions) run(ctx context.Context, text string) error {
-	o.wish = &wish{goes: true, old: text, new: &maintain.NewMember{Name: o.name, PeerURLs: o.peers}}
-	var lost etcd.MemberView
-	plan := planned(text, func(overview etcd.Overview, view etcd.MemberView) maintain.MemberPlan {
-		lost = view
-		if !o.join {
-			o.how.With = o.newcomer(view)
-		}
-		plan := maintain.PlanReplace(overview, view, o.how)
-		plan.Refusals = append(plan.Refusals, o.refuseUncounted(ctx, view)...)
-		if peers := o.how.With.PeerURLs; !o.join && len(o.peers) == 0 && !slices.Equal(peers, view.Member.PeerURLs) {
-			plan.Warnings = append(plan.Warnings, warning.Advisory("its manifest has another peer URL than the member list, so the new member gets %s; "+
-				"etcd's certificates on its node must be for that address",
-				strings.Join(peers, ",")))
-		}
-		o.mentionSSH(overview, view, &plan)
-		return plan
-	})
-	return o.change(ctx, "not replaced", plan, func(c *connect.Cluster, done *membership) {
-		if o.join && done.Report != nil && removed(done.Report.Done) {
+	o.wish = maintain.Change{
+		Action: maintain.ActionReplace, Member: &text, New: maintain.NewMember{Name: o.name, PeerURLs: o.peers}, OnlyRemove: o.join, Force: o.force,
+	}
+	return o.change(ctx, "not replaced", func(c *connect.Cluster, done *membership) {
+		lost := done.planned.Old
+		if o.join && done.Report != nil && done.Report.Removed() {
 			if lost.Node != "" {
 				done.Machine = []string{deleteNode(lost.Node)}
 			}
@@ -131,51 +114,11 @@ func (o *memberReplaceOptions) run(ctx context.Context, text string) error {
 		}
 		node := lost.Node
 		if node == "" || o.name != "" {
-			node = nodeOf(c.Cluster, o.how.With.Name)
+			node = nodeOf(c.Cluster, done.planned.New.Name)
 		}
 		o.memberChange.join(c, done, node)
 	})
 }
 
-// mentionSSH offers --ssh for a member that stays on its machine. It is the first way out if other lost members keep it from
-// being added.
-func (o *memberReplaceOptions) mentionSSH(overview etcd.Overview, lost etcd.MemberView, plan *maintain.MemberPlan) {
-	c := o.cluster
-	fits := c.Transport == connect.Direct || c.Name == "main" && (c.Distro == "kubeadm" || distro.Of(c.Distro).Plain())
-	removal := maintain.PlanReplace(overview, lost, maintain.ReplaceOptions{Force: o.how.Force})
-	if !fits || removal.Empty() || o.name != "" || !slices.Equal(o.how.With.PeerURLs, lost.Member.PeerURLs) {
-		return
-	}
-	offer := offerSSH(overview, lost)
-	if len(plan.Refusals) > 0 && lost.Status == nil && removal.After.Healthy < removal.After.Voters && machinesAnswer(overview) {
-		plan.Refusals[0].Instead = command.Textf("%s; or %s", offer, plan.Refusals[0].Instead)
-		return
-	}
-	o.offer = offer
-}
-
 // deleteNode returns the command that deletes a node. With "node/" before it, a name such as --all is not a flag.
 func deleteNode(name string) string { return "kubectl delete " + command.Quote("node/"+name) }
-
-// removed reports whether one of the steps removes a member.
-func removed(steps []maintain.MemberStep) bool {
-	return slices.ContainsFunc(steps, func(s maintain.MemberStep) bool { return s.Action == maintain.ActionRemove })
-}
-
-// newcomer returns the member that replaces the lost one.
-func (o *memberReplaceOptions) newcomer(lost etcd.MemberView) maintain.NewMember {
-	with := maintain.NewMember{Name: o.name, PeerURLs: o.peers}
-	if with.Name == "" {
-		with.Name = lost.Member.Name
-	}
-	if len(with.PeerURLs) > 0 {
-		return with
-	}
-	with.PeerURLs = lost.Member.PeerURLs
-	for _, pod := range o.cluster.Pods { // the node may have a new address
-		if o.cluster.Distro == "kubeadm" && o.name == "" && pod.Name == lost.Pod && len(pod.PeerURLs) > 0 {
-			with.PeerURLs = pod.PeerURLs
-		}
-	}
-	return with
-}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -17,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain/replace"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
@@ -66,11 +66,9 @@ func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (er
 	if err := o.guard.Check(ctx, &o.Target, c, overview); err != nil {
 		return err
 	}
-	sources, strangers := etcd.WithoutStrangers(c.Sources(), overview)
-	if len(strangers) > 0 {
-		overview = etcd.Observe(ctx, sources, o.Timeout)
-	}
-	engine := &replace.Cluster{Sources: sources, Force: o.how.Force, Timeout: o.Timeout, Wait: o.wait, Progress: o.showProgress}
+	facts := collect.MemberFacts(ctx, c, overview, o.Timeout)
+	overview = facts.Overview
+	engine := &replace.Cluster{Sources: facts.Sources, Strangers: facts.Strangers, Force: o.force, Timeout: o.Timeout, Wait: o.wait, Progress: o.showProgress}
 	engine.Machines, err = replace.Match(overview, machines, names)
 	if err != nil {
 		return cmp.Or(failed, err)
@@ -82,9 +80,6 @@ func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (er
 	done.Plan, err = engine.Plan(ctx, o.guard.Marked(overview))
 	if err != nil {
 		return err
-	}
-	for _, name := range strangers {
-		done.Plan.Warnings = append(done.Plan.Warnings, warning.Advisory("%s runs as another cluster; what was written there is lost to this one", name))
 	}
 	return o.proposeBySSH(ctx, engine, done, place)
 }
@@ -151,12 +146,6 @@ func (o *memberReplaceOptions) openMachines(ctx context.Context, c *connect.Clus
 
 // proposeBySSH shows the plan, asks, and runs it.
 func (o *memberReplaceOptions) proposeBySSH(ctx context.Context, engine *replace.Cluster, done *replacement, place string) error {
-	if len(done.Plan.Steps) > 0 {
-		locked := maintain.MemberPlan{Steps: []maintain.MemberStep{done.Plan.Steps[0].MemberStep}}
-		o.refuseIfLocked(ctx, engine.Sources, &locked)
-		done.Plan.Warnings = append(done.Plan.Warnings, locked.Warnings...)
-		done.Plan.Refuse(locked.Refusals...)
-	}
 	o.CompleteCommands(done.Plan.Refusals, done.Plan.Warnings)
 	p := cli.Proposal{
 		Result: render.Object{Kind: "MemberChange", Name: done.Cluster, Value: done}, View: func(s *render.Screen) { viewReplacement(s, *done) },
@@ -186,24 +175,4 @@ func (o *memberReplaceOptions) proposeBySSH(ctx context.Context, engine *replace
 
 func (o *memberReplaceOptions) showProgress(e replace.Event) {
 	o.showEvent(maintain.MemberEvent{Number: e.Number, Of: e.Of, Waiting: cmp.Or(e.Waiting, e.Step.String())})
-}
-
-// offerSSH returns the advice to let this command do the steps too. It names all members that are down.
-func offerSSH(overview etcd.Overview, lost etcd.MemberView) command.Text {
-	names, words := []string{lost.Argument()}, "to have all steps done on its machine, name that"
-	for _, view := range overview.Members {
-		if lost.Status == nil && view.Member != nil && view.Member.ID != lost.Member.ID && view.Status == nil && !view.NotAsked && !view.Hidden() {
-			names, words = append(names, view.Argument()), "to replace all lost members at once, name the machines of all members"
-		}
-	}
-	line := rerun.For(rerun.Each(names)...).Set("--ssh", rerun.Login).Without("--on-node", "--node-root")
-	if len(names) > 1 {
-		line = line.Without(rerun.Running.Flag())
-	}
-	return command.Textf("%s: %s", words, line)
-}
-
-// machinesAnswer reports whether the machine of each silent member has refused the connection, and so is switched on.
-func machinesAnswer(overview etcd.Overview) bool {
-	return !slices.ContainsFunc(overview.Members, func(v etcd.MemberView) bool { return v.Status == nil && !errors.Is(v.Err, syscall.ECONNREFUSED) })
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
@@ -127,7 +126,7 @@ func viewMemberPlan(s *render.Screen, done membership) {
 func viewMemberReport(s *render.Screen, done membership) {
 	r := done.Report
 	if r.Finished {
-		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": " + doneText(r.Done), Tone: render.Strong})
+		s.Say(2, s.State("ok", render.Good), render.Cell{Text: ": " + r.DoneText(), Tone: render.Strong})
 	} else {
 		s.Say(2, s.State("not finished", render.Bad), render.Cell{Text: ": " + r.Progress, Tone: render.Strong})
 	}
@@ -138,27 +137,6 @@ func viewMemberReport(s *render.Screen, done membership) {
 	if done.GoOn != "" {
 		s.Line(render.Cell{Text: "to continue: " + done.GoOn, Tone: render.Strong})
 	}
-}
-
-func doneText(steps []maintain.MemberStep) string {
-	var texts []string
-	for _, step := range steps {
-		switch step.Action {
-		case maintain.ActionMove:
-			texts = append(texts, step.To+" leads")
-		case maintain.ActionAdd:
-			kind := "voter"
-			if step.Learner {
-				kind = "learner"
-			}
-			texts = append(texts, step.Member+" is added as a "+kind)
-		case maintain.ActionPromote:
-			texts = append(texts, step.Member+" is a voter")
-		default:
-			texts = append(texts, step.Member+" is removed")
-		}
-	}
-	return strings.Join(texts, ", ")
 }
 
 // viewJoining shows how to start a member that was added.

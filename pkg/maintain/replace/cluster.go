@@ -10,16 +10,18 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Cluster is an etcd in which members are replaced.
 type Cluster struct {
-	Sources  []etcd.Source // Plan and Run keep them up to date
-	Machines []*Machine    // of the members to replace
-	Force    bool          // replace them even if they answer
-	Timeout  time.Duration // how long a member may take to answer
-	Wait     time.Duration // how long a learner may take to catch up
-	Progress func(Event)
+	Sources   []etcd.Source // Plan and Run keep them up to date
+	Strangers []string      // the sources that were left out, because they run as another cluster
+	Machines  []*Machine    // of the members to replace
+	Force     bool          // replace them even if they answer
+	Timeout   time.Duration // how long a member may take to answer
+	Wait      time.Duration // how long a learner may take to catch up
+	Progress  func(Event)
 
 	sourceOf map[*Machine]string
 }
@@ -44,7 +46,18 @@ func (c *Cluster) Plan(ctx context.Context, overview etcd.Overview) (Plan, error
 			plan.Refuse(maintain.Refusal{Reason: step.Host + ": " + f.Problem, Instead: instead})
 		}
 	}
-	return plan, ctx.Err()
+	if err := ctx.Err(); err != nil {
+		return plan, err
+	}
+	for _, name := range c.Strangers {
+		plan.Warnings = append(plan.Warnings, warning.Advisory("%s runs as another cluster; what was written there is lost to this one", name))
+	}
+	if len(plan.Steps) > 0 {
+		refusals, warnings := maintain.CheckLock(ctx, c.Sources, c.Timeout)
+		plan.Warnings = append(plan.Warnings, warnings...)
+		plan.Refuse(refusals...)
+	}
+	return plan, nil
 }
 
 // askMachines asks each silent member on its own machine, so that it doesn't count as lost only because of the way to it.

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // A letter is a member: it works, is the new one, is stopped, hangs, or runs as another cluster.
@@ -15,12 +14,14 @@ func TestAnotherClusterMisleadsOnlyIfItIsAskedFirst(t *testing.T) {
 		var (
 			overview etcd.Overview
 			own      []string
-			answers  = recover.PeerAnswers{}
+			answers  = map[string]etcd.ID{}
 		)
 		for i, state := range states {
 			peers := []string{fmt.Sprintf("https://10.0.0.%d:2380", i)}
 			view := etcd.MemberView{Name: fmt.Sprint("node", i), Member: &etcd.Member{PeerURLs: peers}, Healthy: state == 'w'}
-			answers[peers[0]] = recover.PeerAnswer{Cluster: map[rune]string{'w': "1f", 'h': "1f", 'a': "2e", 'n': "2e"}[state]}
+			if state != 's' {
+				answers[peers[0]] = map[rune]etcd.ID{'w': 0x1f, 'h': 0x1f, 'a': 0x2e, 'n': 0x2e}[state]
+			}
 			if view.Healthy {
 				view.Status = &etcd.Status{ClusterID: 0x1f}
 			} else if state == 'n' {
@@ -28,7 +29,7 @@ func TestAnotherClusterMisleadsOnlyIfItIsAskedFirst(t *testing.T) {
 			}
 			overview.Members = slices.Insert(overview.Members, 0, view)
 		}
-		if got := answerFirst(overview, own, func([]string) recover.PeerAnswers { return answers }); !slices.Equal(got, want) {
+		if got := answerFirst(overview, own, func([]string) map[string]etcd.ID { return answers }); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", states, got, want)
 		}
 	}

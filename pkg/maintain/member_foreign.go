@@ -4,40 +4,34 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // misleading returns the nodes from which a new member would learn another cluster. A new etcd sorts the peer URLs as
 // text, and believes the first answer (server/v3 etcdserver, getRemotePeerURLs). A wiped member answers there without a quorum.
-func misleading(ctx context.Context, c *connect.Cluster, overview etcd.Overview, plan maintain.MemberPlan) (nodes []string) {
-	at := slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Client != nil })
+func misleading(ctx context.Context, facts MemberFacts, plan MemberPlan) (nodes []string) {
+	overview := facts.Overview
 	var own []string
 	if plan.Existing != nil {
 		own = plan.Existing.PeerURLs
 	}
 	for _, step := range plan.Steps {
-		if step.Action == maintain.ActionAdd {
+		if step.Action == ActionAdd {
 			own = step.PeerURLs
 		}
-		if step.Action == maintain.ActionRemove {
+		if step.Action == ActionRemove {
 			overview.Members = slices.DeleteFunc(slices.Clone(overview.Members), func(m etcd.MemberView) bool { return m.ID() == step.ID })
 		}
 	}
-	if at < 0 || own == nil || c.Transport != connect.Direct && c.Transport != connect.OnNode {
+	if own == nil || facts.PeerClusters == nil {
 		return nil
 	}
-	return answerFirst(overview, own, func(peers []string) recover.PeerAnswers {
-		return recover.AskPeersWith(ctx, c.Members[at].Client.TLSConfig(), peers...)
-	})
+	return answerFirst(overview, own, func(peers []string) map[string]etcd.ID { return facts.PeerClusters(ctx, peers) })
 }
 
 // answerFirst is [misleading] for a new member with some peer URLs.
-func answerFirst(overview etcd.Overview, own []string, ask func(peers []string) recover.PeerAnswers) (nodes []string) {
+func answerFirst(overview etcd.Overview, own []string, ask func(peers []string) map[string]etcd.ID) (nodes []string) {
 	listed := slices.DeleteFunc(slices.Clone(overview.Members), func(m etcd.MemberView) bool {
 		return m.Member == nil || len(m.Member.PeerURLs) == 0 || slices.Equal(m.Member.PeerURLs, own)
 	})
@@ -50,7 +44,7 @@ func answerFirst(overview etcd.Overview, own []string, ask func(peers []string) 
 	}
 	answers := ask(peers)
 	for i, m := range before {
-		if id, err := strconv.ParseUint(answers[peers[i]].Cluster, 16, 64); err == nil && etcd.ID(id) != listed[first].Status.ClusterID {
+		if id, answered := answers[peers[i]]; answered && id != listed[first].Status.ClusterID {
 			nodes = append(nodes, cmp.Or(m.Node, m.Name))
 		}
 	}
