@@ -7,9 +7,9 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// maxScript is the longest argument that Linux passes to a program (MAX_ARG_STRLEN). It also limits how deep the parser
-// descends into the script of any pod.
-const maxScript = 128 << 10
+// maxScript limits the memory that the script of any pod can cost: the parser needs some KiB of stack for each bracket
+// that is open. Scripts that start etcd have a few KiB.
+const maxScript = 32 << 10
 
 // splitScript returns the simple commands of a shell script, each a list of words. It removes quotes and redirections,
 // and leaves substitutions ($X, ${X}, $(…)) as they are written. Like a shell, it stops at an error of syntax.

@@ -33,7 +33,7 @@ func TestSplitScript(t *testing.T) {
 		{"export", `export A="b c" D`, [][]string{{"export", "A=b c", "D"}}},
 		{"CRLF", "a \\\r\n $(b)\r\nc ${D}\r\n", [][]string{{"a", "$(b)"}, {"c", "${D}"}}},
 		{"unclosed", "a\nb \"c", [][]string{{"a"}}},
-		{"too long to run", strings.Repeat("(", maxScript+1), nil},
+		{"too long", strings.Repeat("a", maxScript+1), nil},
 		{"nothing", " \n#x", nil},
 	} {
 		t.Run(test.name, func(t *testing.T) {
