@@ -7,7 +7,6 @@ builds:
   - main: ./cmd/kubectl-etcd
     binary: kubectl-etcd
     env: [CGO_ENABLED=0]
-    # The program is smaller without inlining in these packages, which mostly wait for a server or a person.
     flags:
       - -trimpath
     ldflags: ["-s -w -funcalign=16 -X github.com/kubectl-etcd/kubectl-etcd/pkg/cmd.version={{ .Env.VERSION }} -X github.com/kubectl-etcd/kubectl-etcd/pkg/cmd.relayImage={{ .Env.RELAY_IMAGE }}"]

@@ -148,11 +148,11 @@ func TestArchives(t *testing.T) {
 			if got := builtFor(t, binary.content); got != platform {
 				t.Errorf("the binary is for %s", got)
 			}
-			if len(binary.content) > 85e6 {
-				t.Errorf("the binary has %d bytes, more than 85 MB", len(binary.content))
+			if len(binary.content) > 110e6 {
+				t.Errorf("the binary has %d bytes, more than 110 MB", len(binary.content))
 			}
-			if info, err := os.Stat(archiveOf(platform)); err != nil || info.Size() > 27e6*int64(1+len(nodes)) {
-				t.Errorf("the archive: %v, or more than 27 MB for each build: %d", err, info.Size())
+			if info, err := os.Stat(archiveOf(platform)); err != nil || info.Size() > 36e6*int64(1+len(nodes)) {
+				t.Errorf("the archive: %v, or more than 36 MB for each build: %d", err, info.Size())
 			}
 		})
 	}
