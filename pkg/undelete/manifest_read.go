@@ -176,5 +176,9 @@ func (r *ManifestReader) readAll(in io.Reader) error {
 	if len(content) > maxFile {
 		return fmt.Errorf("it %w: it is larger than %d MiB", errLimit, maxFile>>20)
 	}
-	return r.parse(bytes.ToValidUTF8(input.Text(content), []byte("\ufffd"))) // as in kubectl, a comment may have any encoding
+	content = input.Text(content)
+	if err := input.CheckText(content); err != nil {
+		return err
+	}
+	return r.parse(bytes.ToValidUTF8(content, []byte("\ufffd"))) // as in kubectl, a comment may have any encoding
 }

@@ -54,6 +54,7 @@ func TestErrors(t *testing.T) {
 	large := strings.Repeat("x", maxObject)
 	for _, test := range []struct{ manifest, want string }{
 		{"# off\n", "-: it names no object"},
+		{"k\x00i\x00n\x00d\x00", "UTF-16 without a byte order mark"},
 		{repeats, "aliases expand to more than 4 MiB"},
 		{small + "\n" + repeats, "aliases expand to more than 4 MiB"},
 		{configMap("a") + "---\nkind: Secret\ndata: hunter2: x\n", "document 2 is not a Kubernetes object in YAML or JSON: see line 7"},
