@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
@@ -72,6 +73,11 @@ type ByHandError struct {
 
 func (e *ByHandError) Error() string { return e.Err.Error() }
 func (e *ByHandError) Unwrap() error { return e.Err }
+
+// ManagedError is returned if another tool manages the etcd.
+type ManagedError struct{ Owner discover.Owner }
+
+func (e *ManagedError) Error() string { return e.Owner.Kind + " manages this etcd" }
 
 // Kind names an implementation of [Host] in a recovery's journal. The empty one is [StaticPods].
 type Kind string

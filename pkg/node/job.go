@@ -34,9 +34,13 @@ type Job struct {
 // RecoveryDir is the folder of [Recovery].
 const RecoveryDir = Home + "/job"
 
+// RecoveryWork is the argument of "recover serve" for [Recovery]. It never changes: a job that an earlier release has
+// started runs the node's present copy with it, and is recognized by it.
+const RecoveryWork = `{"Op":"work"}`
+
 // Recovery returns the job that does a node's part in a recovery. The journal lets it resume after it was killed.
 func Recovery() Job {
-	return Job{Description: "recovery of etcd", Dir: RecoveryDir, Args: []string{"recover", "serve", `{"Op":"work"}`}}
+	return Job{Description: "recovery of etcd", Dir: RecoveryDir, Args: []string{"recover", "serve", RecoveryWork}}
 }
 
 func (j Job) launcher() []string { return []string{"/bin/sh", j.Dir + "/launch.sh", "detached"} }

@@ -63,13 +63,13 @@ func (t *TemporaryProgram) Copy(ctx context.Context, copying func()) error {
 	return err
 }
 
-// Run runs the copy, for at most limit. After a failure, Copy looks for it again: the node may have restarted.
-func (t *TemporaryProgram) Run(ctx context.Context, limit time.Duration, stdin io.Reader, stdout io.Writer, args ...string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer in %s", limit))
-	defer cancel()
-	err := t.Shell(ctx, "exec "+command.Join(append([]string{path.Join(t.dir, Program)}, args...)), stdin, stdout)
-	t.ready = err == nil
-	return err
+// Callee returns the copy. After a call has failed, Copy looks for it again: the node may have restarted.
+func (t *TemporaryProgram) Callee() Callee {
+	return Callee{Program: path.Join(t.dir, Program), Shell: func(ctx context.Context, script string, stdin io.Reader, stdout io.Writer) error {
+		err := t.Shell(ctx, script, stdin, stdout)
+		t.ready = err == nil
+		return err
+	}}
 }
 
 // removeLimit has room for a new login.

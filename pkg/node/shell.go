@@ -1,6 +1,6 @@
-// Package node has what recover and tune --apply need to work on a control plane node. A caller reaches the node through
-// a [Shell], and leaves a [Job] there, which goes on without it. The job stops, starts and changes the control plane
-// through the node's [Host].
+// Package node has what commands need to work on a control plane node. A caller reaches the node through a [Shell], copies
+// this program there, and sends it a [Call]. That may leave a [Job], which goes on without the caller. The job stops, starts
+// and changes the control plane through the node's [Host].
 package node
 
 import (

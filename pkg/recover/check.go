@@ -128,7 +128,7 @@ func blank(ctx context.Context, path string) bool {
 	return has(own.of(namespaceKeys)) && !has(own.of(kubeadmKeys)) && !has(nodecheck.BootstrapKeys) && !has(own.of(deploymentKeys)) || !has("/")
 }
 
-// checkOwner returns a *nodecheck.ManagedError if Cluster API has created this node, according to the data that is restored.
+// checkOwner returns a *node.ManagedError if Cluster API has created this node, according to the data that is restored.
 // Nothing on the node's disk says so.
 func (n *Node) checkOwner(ctx context.Context, path string) error {
 	data, done, err := openPinned(ctx, path)
@@ -138,7 +138,7 @@ func (n *Node) checkOwner(ctx context.Context, path string) error {
 	defer done()
 	owner, err := n.owner(ctx, data)
 	if owner != nil {
-		return &nodecheck.ManagedError{Owner: *owner}
+		return &node.ManagedError{Owner: *owner}
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -85,7 +86,7 @@ func (n *Node) NeedsOf(ctx context.Context, path string) (Needs, error) {
 		needs.Encrypted = append(needs.Encrypted, smallest[name])
 	}
 	if path == database(n.DataDir) {
-		if managed, ok := errors.AsType[*nodecheck.ManagedError](n.checkOwner(ctx, path)); ok {
+		if managed, ok := errors.AsType[*node.ManagedError](n.checkOwner(ctx, path)); ok {
 			needs.Owner = &managed.Owner
 		}
 	}
@@ -125,7 +126,7 @@ func (n *Node) CheckSurvivor(ctx context.Context, o Options) error {
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	case needs.Owner != nil && !o.OverrideOwner:
-		return &nodecheck.ManagedError{Owner: *needs.Owner}
+		return &node.ManagedError{Owner: *needs.Owner}
 	case len(found) > 0:
 		return &nodecheck.ObstacleError{Obstacles: found}
 	}

@@ -25,6 +25,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -349,8 +350,8 @@ func TestCheckSurvivor(t *testing.T) {
 	if err := full.CheckSurvivor(t.Context(), Options{}); !errors.Is(err, nodecheck.ErrNoData) {
 		t.Errorf("without data: %v", err)
 	}
-	const node = `{"kind":"Node","apiVersion":"v1","metadata":{"name":"node0","annotations":{"cluster.x-k8s.io/cluster-name":"prod"}}}`
-	if err := check(nodeKeys+"node0", node, Options{}); !errors.As(err, new(*nodecheck.ManagedError)) {
+	const managed = `{"kind":"Node","apiVersion":"v1","metadata":{"name":"node0","annotations":{"cluster.x-k8s.io/cluster-name":"prod"}}}`
+	if err := check(nodeKeys+"node0", managed, Options{}); !errors.As(err, new(*node.ManagedError)) {
 		t.Errorf("a node of Cluster API: %v", err)
 	}
 	err := check(secret, string(registrytest.Encrypted(t, secret, []byte("{}"))), Options{OverrideOwner: true})

@@ -23,7 +23,7 @@ type NodePlan struct {
 	Proposal *Proposal
 	// Archive is the state that was read from an archive, or nil. It is closed.
 	Archive *source.Restorable
-	// Refusal forbids the run, but the proposal is still worth showing. It is a [nodecheck.ManagedError], or nil.
+	// Refusal forbids the run, but the proposal is still worth showing. It is a [node.ManagedError], or nil.
 	Refusal error
 	// Question is what the user must agree to before [NodePlan.Run]. It may be empty.
 	Question string
@@ -64,7 +64,7 @@ func (e *DamagedError) Error() string {
 // writes a backup that is not a plain snapshot to etcd's disk: call [NodePlan.Discard] if anything fails afterwards.
 //
 // Its refusals are [ErrQuorum], [DamagedError], [UnknownError], [SilentError], [UnusedArchiveError],
-// [nodecheck.ManagedError] and [nodecheck.ObstacleError].
+// [node.ManagedError] and [nodecheck.ObstacleError].
 func PlanNode(ctx context.Context, here *Node, journal *Journal, r Request) (*NodePlan, error) {
 	r.Node = here
 	if r.Back && journal == nil {

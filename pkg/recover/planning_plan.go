@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -84,7 +85,7 @@ func (e *QuotaError) Unwrap() error { return e.Err }
 // The caller closes the plan.
 //
 // Its refusals are [ErrNodes], [ErrOther], [ErrQuorum], [ErrNoData], [ErrCorrupt], [ErrNoOldData], [ErrUndone],
-// [MissingError], [UnusedArchiveError], [nodecheck.ManagedError] and [nodecheck.ObstacleError].
+// [MissingError], [UnusedArchiveError], [node.ManagedError] and [nodecheck.ObstacleError].
 func PlanCluster(ctx context.Context, nodes []*Remote, r Request) (*ClusterPlan, error) {
 	earlier, err := NextAction(nodes, r)
 	if err != nil {
@@ -275,12 +276,12 @@ func (p *ClusterPlan) Close(ctx context.Context) error {
 	return p.Nodes[0].Discard(ctx)
 }
 
-// CheckOwner returns a [nodecheck.ManagedError] if another tool manages the control plane. owner may be nil.
+// CheckOwner returns a [node.ManagedError] if another tool manages the control plane. owner may be nil.
 func CheckOwner(owner *discover.Owner, override bool) error {
 	if owner == nil || !owner.Managed || override {
 		return nil
 	}
-	return &nodecheck.ManagedError{Owner: *owner}
+	return &node.ManagedError{Owner: *owner}
 }
 
 // RefuseObstacles returns a [nodecheck.ObstacleError] unless the user has overruled all obstacles.

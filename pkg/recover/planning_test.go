@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -232,7 +232,7 @@ func TestPrepareLeavesAManagedClusterAlone(t *testing.T) {
 		r := file
 		r.OverrideOwner = override
 		p, _, err := prepare(t, twoNodes(100, 90), r, nil, review)
-		if _, managed := errors.AsType[*nodecheck.ManagedError](err); managed == override || (p.jobs != nil) != override || p.Backup != review {
+		if _, managed := errors.AsType[*node.ManagedError](err); managed == override || (p.jobs != nil) != override || p.Backup != review {
 			t.Errorf("override %t: %v, jobs %v, backup %v", override, err, p.jobs, p.Backup)
 		}
 	}

@@ -2,13 +2,10 @@ package recover
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
@@ -27,9 +24,6 @@ const Program = Home + "/" + node.Program
 
 // ErrProgram means that the program to copy can't run on a node.
 var ErrProgram = node.ErrBuild
-
-// errOldBuild means that a node's answer lacks what the checks of a recovery need.
-var errOldBuild = fmt.Errorf("%w: the one that it was given is too old; nothing was changed", ErrProgram)
 
 // remoteAnswerLimit is how long a node may take to answer a short request. It includes the start of a pod.
 const remoteAnswerLimit = 3 * time.Minute
@@ -70,12 +64,11 @@ func OpenNodesWith(ctx context.Context, targets []node.Target, own *node.Binary,
 	nodes = make([]*Remote, len(targets))
 	failed = own.Install(ctx, targets, Program, notice, func(i int) error {
 		n := &Remote{shell: targets[i].Shell}
-		if err := n.ask(ctx, request{Op: opLook}, n); err != nil {
+		found, err := askNode(ctx, n, lookCall, none{})
+		if err != nil {
 			return err
 		}
-		if len(n.Lists) == 0 || n.Now.IsZero() {
-			return errOldBuild
-		}
+		n.Look, n.Request, n.Examines, n.Now = found.Look, found.Request, true, found.Now
 		if host := targets[i].Host; host != "" && host != n.Host {
 			return fmt.Errorf("this is a node of another cluster: its etcd has the address %s, not %s", n.Host, host)
 		}
@@ -88,35 +81,15 @@ func OpenNodesWith(ctx context.Context, targets []node.Target, own *node.Binary,
 }
 
 // TrailOf is [Node.Trail] on another machine.
-func TrailOf(ctx context.Context, n *Remote) (trail Trail, err error) {
-	err = n.ask(ctx, request{Op: opTrail}, &trail)
-	return trail, err
+func TrailOf(ctx context.Context, n *Remote) (Trail, error) {
+	return askNode(ctx, n, trailCall, none{})
 }
 
-// ask sends a short request.
-func (n *Remote) ask(ctx context.Context, r request, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, remoteAnswerLimit))
-	defer cancel()
-	return n.call(ctx, r, nil, answer)
+func (n *Remote) callee() node.Callee {
+	return node.Callee{Shell: n.shell.UnlessSilent(workLimit), Program: Program}
 }
 
-// call runs [ServeCaller] on the node, and decodes its answer, unless answer is nil.
-func (n *Remote) call(ctx context.Context, r request, stdin io.Reader, answer any) error {
-	line, err := n.shell.UnlessSilent(workLimit).Ask(ctx, r.script(ctx), stdin)
-	if err != nil {
-		return withCodes(err, line)
-	}
-	if answer == nil {
-		return nil
-	}
-	if err := json.Unmarshal(line, answer); err != nil {
-		return fmt.Errorf("read the node's answer: %w", err)
-	}
-	return nil
-}
-
-func (r request) script(ctx context.Context) string {
-	r.Timeout = deadline.Timeout(ctx)
-	text, _ := json.Marshal(r) // it has only plain values
-	return "exec " + command.Join([]string{Program, "recover", "serve", string(text)})
+// askNode sends a short request.
+func askNode[Q, A any](ctx context.Context, n *Remote, call node.Call[Q, A], request Q) (A, error) {
+	return call.Ask(ctx, n.callee(), deadline.Scale(ctx, remoteAnswerLimit), request)
 }

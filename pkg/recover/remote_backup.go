@@ -50,8 +50,7 @@ func (n *Remote) Send(ctx context.Context, b RemoteBackup) (*Review, error) {
 		written <- b.write(w)
 		_ = w.Close() // without the last End, the node keeps nothing
 	}()
-	review := &Review{}
-	err := (&Remote{shell: untilReviewed(n.shell)}).call(ctx, request{Op: opReceive, Backup: &b}, r, review)
+	review, err := receiveCall.Send(ctx, n.callee(), b, r)
 	_ = r.Close()                           // it never fails
 	if errors.Is(err, deadline.ErrSilent) { // it may have all of it, unencrypted
 		err = errors.Join(err, n.Discard(ctx))
@@ -67,7 +66,8 @@ func (n *Remote) Send(ctx context.Context, b RemoteBackup) (*Review, error) {
 
 // Discard deletes the backup that the node has received, even if ctx has ended.
 func (n *Remote) Discard(ctx context.Context) error {
-	return n.ask(context.WithoutCancel(ctx), request{Op: opDiscard}, nil)
+	_, err := askNode(context.WithoutCancel(ctx), n, discardCall, none{})
+	return err
 }
 
 func (b RemoteBackup) write(w io.Writer) (err error) {

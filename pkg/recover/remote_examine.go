@@ -1,13 +1,10 @@
 package recover
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"time"
@@ -66,7 +63,9 @@ func askOthers(ctx context.Context, jobs []RemoteJob) ([]OtherMember, error) {
 		if len(peers) == 0 {
 			return nil
 		}
-		if err := job.node.ask(ctx, request{Op: opAsk, Peers: peers}, &answers[i]); err != nil {
+		var err error
+		answers[i], err = askNode(ctx, job.node, askCall, peers)
+		if err != nil {
 			return fmt.Errorf("%w: %s: %w", ErrRefused, job.node.Member, err)
 		}
 		return nil
@@ -80,24 +79,19 @@ func askOthers(ctx context.Context, jobs []RemoteJob) ([]OtherMember, error) {
 
 // examineAll returns the obstacles on the nodes of the jobs, and sets f.Size and f.Machines.
 func (f *NodeFindings) examineAll(ctx context.Context, jobs []RemoteJob) ([]nodecheck.Obstacle, error) {
-	var needs Needs
-	if err := jobs[0].node.ask(ctx, request{Op: opNeeds, Job: &jobs[0]}, &needs); err != nil {
+	needs, err := askNode(ctx, jobs[0].node, needsCall, jobs[0])
+	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrRefused, jobs[0].node.Member, err)
 	}
 	if needs.Owner != nil && !jobs[0].OverrideOwner {
-		return nil, &nodecheck.ManagedError{Owner: *needs.Owner}
+		return nil, &node.ManagedError{Owner: *needs.Owner}
 	}
 	needs.Restored = cmp.Or(jobs[0].size, needs.Restored)
 	f.Size, f.Machines = needs.Restored, needs.Machines
-	text, err := json.Marshal(needs)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, remoteAnswerLimit))
-	defer cancel()
 	found := make([][]nodecheck.Obstacle, len(jobs))
-	failed := node.Each(jobs, func(i int, job RemoteJob) error {
-		if err := job.node.call(ctx, request{Op: opExamine, Job: &job}, bytes.NewReader(text), &found[i]); err != nil {
+	failed := node.Each(jobs, func(i int, job RemoteJob) (err error) {
+		found[i], err = askNode(ctx, job.node, examineCall, examination{job, needs})
+		if err != nil {
 			return fmt.Errorf("%w: %s: %w", ErrRefused, job.node.Member, err)
 		}
 		return nil
@@ -120,12 +114,15 @@ func (f *NodeFindings) examineAll(ctx context.Context, jobs []RemoteJob) ([]node
 	return all, errors.Join(failed...)
 }
 
-// examine is the node's side of Obstacles.
-func examine(ctx context.Context, n *Node, job *RemoteJob, in io.Reader) ([]nodecheck.Obstacle, error) {
-	var needs Needs
-	if err := json.NewDecoder(in).Decode(&needs); err != nil {
-		return nil, fmt.Errorf("read the request: %w", err)
-	}
+// examination asks whether a node can do its job with some data.
+type examination struct {
+	Job   RemoteJob
+	Needs Needs
+}
+
+// serveExamine is the node's side of examineAll.
+func serveExamine(ctx context.Context, n *Node, _ *Journal, e examination) ([]nodecheck.Obstacle, error) {
+	job, needs := e.Job, e.Needs
 	if job.Received != "" { // it was checked before the backup took its share of the disk
 		needs.Size = 0
 	}
@@ -141,9 +138,8 @@ func examine(ctx context.Context, n *Node, job *RemoteJob, in io.Reader) ([]node
 }
 
 // LossOf returns what the jobs change in the data of the first one's node, by resource.
-func LossOf(ctx context.Context, jobs []RemoteJob) (report *restore.LossReport, err error) {
-	err = jobs[0].node.ask(ctx, request{Op: opLoss, Job: &jobs[0]}, &report)
-	return report, err
+func LossOf(ctx context.Context, jobs []RemoteJob) (*restore.LossReport, error) {
+	return askNode(ctx, jobs[0].node, lossCall, jobs[0])
 }
 
 // data returns the path of the data that the first job offers to the others.

@@ -2,29 +2,28 @@ package recover
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // answering returns the job of a node with fixed answers.
 func answering(needs Needs, found ...nodecheck.Obstacle) RemoteJob {
-	return RemoteJob{node: &Remote{shell: func(_ context.Context, script string, _ io.Reader, out io.Writer) error {
-		if strings.Contains(script, opNeeds) {
-			return json.NewEncoder(out).Encode(needs)
+	return RemoteJob{node: &Remote{shell: func(_ context.Context, script string, in io.Reader, out io.Writer) error {
+		if asks(script, needsCall) {
+			return answer(needsCall, in, out, needs, nil)
 		}
-		return json.NewEncoder(out).Encode(found)
+		return answer(examineCall, in, out, found, nil)
 	}}}
 }
 
 func TestManagedSurvivor(t *testing.T) {
-	job, managed := answering(Needs{Owner: &discover.Owner{Managed: true}}), new(nodecheck.ManagedError)
+	job, managed := answering(Needs{Owner: &discover.Owner{Managed: true}}), new(node.ManagedError)
 	if _, err := Obstacles(t.Context(), []RemoteJob{job}); !errors.As(err, &managed) {
 		t.Errorf("got %v", err)
 	}

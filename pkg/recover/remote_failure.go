@@ -1,99 +1,69 @@
 package recover
 
 import (
-	"encoding/json"
-	"errors"
-	"slices"
+	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
-// code names a sentinel between a node and its caller. Nodes save codes with a job's result, so they never change.
-type code string
-
-// sentinels are the errors that a caller recognizes in a node's failure.
-var sentinels = []struct {
-	code code
-	err  error
-}{
-	{"refused", ErrRefused},
-	{"alone", ErrAlone},
-	{"not-all-back", ErrNotAllBack},
-	{"kubelet", ErrKubelet},
-	{"returned", ErrReturned},
-	{"not-ready", ErrNotReady},
-	{"late", ErrLate},
-	{"other", ErrOther},
-	{"quorum", ErrQuorum},
-	{"unsupported", nodecheck.ErrUnsupported},
-	{"no-old-data", ErrNoOldData},
-	{"locked", lock.ErrHeld},
-	{"no-etcd", errNoEtcd},
+// sentinels are the errors that a caller recognizes in a node's failure. Nodes save the codes with a job's result, so they
+// never change.
+var sentinels = node.Sentinels{
+	{Code: "refused", Err: ErrRefused},
+	{Code: "alone", Err: ErrAlone},
+	{Code: "not-all-back", Err: ErrNotAllBack},
+	{Code: "kubelet", Err: ErrKubelet},
+	{Code: "returned", Err: ErrReturned},
+	{Code: "not-ready", Err: ErrNotReady},
+	{Code: "late", Err: ErrLate},
+	{Code: "other", Err: ErrOther},
+	{Code: "quorum", Err: ErrQuorum},
+	{Code: "unsupported", Err: nodecheck.ErrUnsupported},
+	{Code: "no-old-data", Err: ErrNoOldData},
+	{Code: "locked", Err: lock.ErrHeld},
 }
 
-// errNoEtcd is what a caller gets for any such error of a node. The node's message has the reason.
-var errNoEtcd error = &discover.NotFoundError{Reason: "the node runs none"}
-
-// failure is an error as a node sends and saves it. The zero value is no error.
-type failure struct {
-	Error string
-	// Codes is empty if the error is none of the sentinels.
-	Codes []code `json:",omitzero"`
-	// ByHand is that of a [node.ByHandError].
-	ByHand *distro.System `json:",omitempty"`
+// result is how a job has ended. A node saves it.
+type result struct {
+	node.Failure // zero after a success
+	Proof        *Proof
 }
 
-// remoteFailed returns what a node sends for err.
-func remoteFailed(err error) failure {
-	f := failure{Error: err.Error(), Codes: []code{}}
-	if byHand, ok := errors.AsType[*node.ByHandError](err); ok {
-		f.ByHand = &byHand.System
+func failedWith(err error) *result { return &result{Failure: sentinels.Pack(err)} }
+
+// err returns the error of a job that has failed.
+func (r *result) err() error {
+	f := r.Failure
+	if f.Codes == nil {
+		f.Codes = codesIn(f.Error)
 	}
-	if errors.As(err, new(*discover.NotFoundError)) {
-		err = errors.Join(err, errNoEtcd)
-	}
-	for _, s := range sentinels {
-		if errors.Is(err, s.err) {
-			f.Codes = append(f.Codes, s.code)
+	return sentinels.Unpack(f)
+}
+
+// codesIn returns the codes for a result that an early release has saved without any. These words stay as they are if an
+// error is reworded.
+func codesIn(message string) (codes []string) {
+	const refused, returned = "nothing was changed", "the recovery was given up; the old data is back"
+	for _, old := range []struct{ code, start, words string }{
+		{"refused", refused, ""},
+		{"alone", refused, "no other node has connected"},
+		{"not-all-back", refused, "not all nodes could go back"},
+		{"kubelet", refused, "start its kubelet"},
+		{"locked", refused, "members are locked"},
+		{"returned", returned, ""},
+		{"not-ready", returned, "--give-up-after"},
+		{"late", "it was too late to give up", ""},
+		{"other", "another recovery is under way", ""},
+		{"quorum", "etcd has a quorum: there is nothing to recover from", ""},
+		{"unsupported", "recover supports only", ""},
+		{"no-old-data", "there is nothing to undo", ""},
+		{"no-etcd", "no etcd found", ""},
+	} {
+		if strings.HasPrefix(message, old.start) && strings.Contains(message, old.words) {
+			codes = append(codes, old.code)
 		}
 	}
-	return f
+	return codes
 }
-
-// err returns the error that f stands for.
-func (f failure) err() error { return &nodeError{errors.New(f.Error), f.causes()} }
-
-// causes returns the sentinels that f names. It skips the codes of a newer program.
-func (f failure) causes() (causes []error) {
-	if f.ByHand != nil {
-		causes = append(causes, &node.ByHandError{System: *f.ByHand, Err: errors.New(f.Error)})
-	}
-	for _, s := range sentinels {
-		if slices.Contains(f.Codes, s.code) {
-			causes = append(causes, s.err)
-		}
-	}
-	return causes
-}
-
-// withCodes adds to the error of a [node.Shell] the sentinels that the node has named in its last line of output.
-func withCodes(err error, lastLine []byte) error {
-	var f failure
-	if json.Unmarshal(lastLine, &f) != nil {
-		return err
-	}
-	return &nodeError{err, f.causes()}
-}
-
-// nodeError is an error on a node, with the sentinels that it had there.
-type nodeError struct {
-	err    error
-	causes []error
-}
-
-func (e *nodeError) Error() string   { return e.err.Error() }
-func (e *nodeError) Unwrap() []error { return append([]error{e.err}, e.causes...) }

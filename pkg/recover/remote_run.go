@@ -1,14 +1,11 @@
 package recover
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"sync"
@@ -60,17 +57,16 @@ func (n *Remote) startLead(ctx context.Context, notice func(string)) (ended bool
 	node.Patience{Limit: straggler, Notice: notice}.Reconnect(ctx, n.Member, func() bool {
 		for began := time.Now(); time.Since(began) < workLimit; { // a plan that takes long looks like an answer that was lost
 			asked, limit := time.Now(), deadline.Scale(ctx, remoteAnswerLimit)
-			if err = n.ask(ctx, request{Op: opStart, Job: n.job}, &answer); err == nil || ctx.Err() != nil || time.Since(asked) < limit {
-				return err == nil
+			answer, err = askNode(ctx, n, startCall, *n.job)
+			reached := err == nil || node.Answered(err)
+			if reached || ctx.Err() != nil || time.Since(asked) < limit {
+				return reached
 			}
 			notice(n.Member + ": still waiting for its plan")
 		}
 		err = fmt.Errorf("%w for %s", deadline.ErrSilent, workLimit)
 		return true // no further try
 	})
-	if err == nil && answer.Error != "" {
-		return false, answer.err()
-	}
 	return answer.Ended, err
 }
 
@@ -124,7 +120,7 @@ func FollowNodes(ctx context.Context, nodes []*Remote, giveUpAfter time.Duration
 	for i, r := range results {
 		proof = cmp.Or(proof, r.Proof)
 		following.Go(func() {
-			if err := nodes[i].ask(context.WithoutCancel(ctx), request{Op: opForget}, nil); err != nil {
+			if _, err := askNode(context.WithoutCancel(ctx), nodes[i], forgetCall, none{}); err != nil {
 				notice(fmt.Sprintf("%s: %v", nodes[i].Member, err))
 			}
 		})
@@ -168,38 +164,20 @@ type follower struct {
 }
 
 // read shows new lines until the job or the connection ends.
-func (f *follower) read(ctx context.Context) (*result, error) {
+func (f *follower) read(ctx context.Context) (ended *result, err error) {
 	ctx, cancel := context.WithCancel(ctx)
-	r, w := io.Pipe()
-	var running sync.WaitGroup
-	script := request{Op: opFollow, Skip: f.lines, Job: f.job}.script(ctx)
-	running.Go(func() { w.CloseWithError(f.shell(ctx, script, nil, w)) })
+	defer cancel()
 	watchdog := time.AfterFunc(3*silence, cancel) // a pod has to start first
-	defer func() {
-		watchdog.Stop()
-		cancel()
-		_ = r.Close() // it never fails
-		running.Wait()
-	}()
-	lines := bufio.NewScanner(r)
-	lines.Buffer(nil, 1<<22)
-	for lines.Scan() {
-		var e struct {
-			event
-			failure
-		}
-		if json.Unmarshal(lines.Bytes(), &e) != nil || e.Error != "" {
-			continue // output of a login script, or this request has failed, which says nothing about the job
-		}
+	defer watchdog.Stop()
+	err = followCall.Follow(ctx, f.callee(), followRequest{Job: f.job, Skip: f.lines}, func(e event) bool {
 		watchdog.Reset(silence)
 		f.heard, f.away, f.started = time.Now(), false, true
 		for _, line := range e.Lines {
 			f.lines++
 			f.notice(f.Member + ": " + line)
 		}
-		if e.Result != nil {
-			return e.Result, nil
-		}
-	}
-	return nil, cmp.Or(lines.Err(), io.ErrUnexpectedEOF)
+		ended = e.Result
+		return ended != nil
+	})
+	return ended, err
 }

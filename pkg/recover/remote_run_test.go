@@ -14,23 +14,22 @@ import (
 
 func TestStartLead(t *testing.T) {
 	for name, test := range map[string]struct {
-		lost   int // connections that break before one works
-		answer string
-		calls  int
-		err    string
+		lost    int // connections that break before one works
+		refusal error
+		calls   int
+		err     string
 	}{
-		"the node comes back": {lost: 30, answer: "{}", calls: 31},
+		"the node comes back": {lost: 30, calls: 31},
 		"the node stays away": {lost: 1000, calls: 121, err: io.ErrClosedPipe.Error()},
-		"the node refuses":    {answer: `{"Error":"no"}`, calls: 1, err: "no"},
+		"the node refuses":    {refusal: errors.New("no"), calls: 1, err: "no"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			calls, said := 0, ""
-			n := &Remote{job: &RemoteJob{}, shell: func(_ context.Context, _ string, _ io.Reader, out io.Writer) error {
+			n := &Remote{job: &RemoteJob{}, shell: func(_ context.Context, _ string, in io.Reader, out io.Writer) error {
 				if calls++; calls <= test.lost {
 					return io.ErrClosedPipe
 				}
-				_, err := io.WriteString(out, test.answer)
-				return err
+				return answer(startCall, in, out, leadAnswer{}, test.refusal)
 			}}
 			if _, err := n.startLead(t.Context(), func(string) {}); err != nil {
 				said = err.Error()
@@ -45,15 +44,16 @@ func TestStartLead(t *testing.T) {
 // TestLeftBehind has a node that answers the caller, but waits for a node that has ended.
 func TestLeftBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ended := &Remote{shell: func(_ context.Context, _ string, _ io.Reader, out io.Writer) error {
-			_, err := io.WriteString(out, `{"Result":{}}`+"\n")
-			return err
+		ended := &Remote{shell: func(_ context.Context, _ string, in io.Reader, out io.Writer) error {
+			return answer(followCall, in, out, event{Result: &result{}}, nil)
 		}}
-		waiting := &Remote{shell: func(ctx context.Context, _ string, _ io.Reader, out io.Writer) error {
-			for ; ctx.Err() == nil; _ = deadline.Sleep(ctx, heartbeat) {
-				_, _ = io.WriteString(out, "{}\n")
-			}
-			return ctx.Err()
+		waiting := &Remote{shell: func(ctx context.Context, _ string, in io.Reader, out io.Writer) error {
+			return followCall.Stream(ctx, in, out, func(ctx context.Context, _ followRequest, _ io.Reader, send func(event) error) error {
+				for ; ctx.Err() == nil; _ = deadline.Sleep(ctx, heartbeat) {
+					_ = send(event{})
+				}
+				return nil
+			})
 		}}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()

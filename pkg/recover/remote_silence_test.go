@@ -2,13 +2,11 @@ package recover
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -18,13 +16,12 @@ import (
 
 // silentAtFirst returns a node that never answers its first calls.
 func silentAtFirst(calls int) *Remote {
-	return &Remote{shell: func(ctx context.Context, _ string, _ io.Reader, stdout io.Writer) error {
+	return &Remote{job: &RemoteJob{}, shell: func(ctx context.Context, _ string, stdin io.Reader, stdout io.Writer) error {
 		if calls--; calls >= 0 {
 			<-ctx.Done()
 			return ctx.Err()
 		}
-		_, err := io.WriteString(stdout, "{}")
-		return err
+		return answer(startCall, stdin, stdout, leadAnswer{}, nil)
 	}}
 }
 
@@ -36,29 +33,8 @@ func TestSendToASilentNodeEnds(t *testing.T) {
 			return silent.shell(ctx, script, stdin, stdout)
 		}}
 		_, err := n.Send(t.Context(), RemoteBackup{Size: 1, Snapshot: strings.NewReader("x")})
-		if !errors.Is(err, deadline.ErrSilent) || !strings.Contains(last, opDiscard) {
+		if !errors.Is(err, deadline.ErrSilent) || !asks(last, discardCall) {
 			t.Errorf("%v; the last request is %s", err, last)
-		}
-	})
-}
-
-func TestSendWhoseEndIsNeverReported(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := &Remote{shell: func(ctx context.Context, _ string, stdin io.Reader, stdout io.Writer) error {
-			_, _ = io.WriteString(stdout, "{\"from\":\"a login script\"}\n")
-			_, _ = io.Copy(io.Discard, stdin)
-			if err := deadline.Sleep(ctx, 5*time.Minute); err != nil {
-				return err
-			}
-			answer, _ := json.Marshal(Review{SHA256: "sum"})
-			_, _ = io.Copy(stdout, iotest.OneByteReader(strings.NewReader(string(answer)+"\n")))
-			<-ctx.Done()
-			return ctx.Err()
-		}}
-		began := time.Now()
-		review, err := n.Send(t.Context(), RemoteBackup{Size: 1, Snapshot: strings.NewReader("x")})
-		if err != nil || review.SHA256 != "sum" || time.Since(began) > 6*time.Minute {
-			t.Errorf("after %s: %+v, %v", time.Since(began), review, err)
 		}
 	})
 }
@@ -78,18 +54,16 @@ func TestASilentLeadIsAskedAgain(t *testing.T) {
 
 func TestASlowNodeGetsTheUsersTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sent := ""
-		n := &Remote{shell: func(ctx context.Context, script string, _ io.Reader, stdout io.Writer) error {
-			sent = script
-			if err := deadline.Sleep(ctx, remoteAnswerLimit+time.Second); err != nil {
-				return err
-			}
-			_, err := io.WriteString(stdout, "{}")
-			return err
+		var sent time.Duration
+		n := &Remote{shell: func(ctx context.Context, _ string, stdin io.Reader, stdout io.Writer) error {
+			return forgetCall.Serve(t.Context(), stdin, stdout, func(there context.Context, _ none) (none, error) {
+				sent = deadline.Timeout(there)
+				return none{}, deadline.Sleep(ctx, remoteAnswerLimit+time.Second)
+			})
 		}}
-		err := n.ask(deadline.With(t.Context(), 30*time.Second), request{Op: opLook}, nil)
-		if err != nil || !strings.Contains(sent, `"Timeout":30000000000`) {
-			t.Errorf("%v; the request is %s", err, sent)
+		_, err := askNode(deadline.With(t.Context(), 30*time.Second), n, forgetCall, none{})
+		if err != nil || sent != 30*time.Second {
+			t.Errorf("%v; the node has the timeout %s", err, sent)
 		}
 	})
 }

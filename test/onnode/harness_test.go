@@ -126,10 +126,15 @@ func run(t *testing.T, stdin io.Reader, args ...string) (code int, out string) {
 // begin starts the program, and returns the file with its output.
 func begin(t *testing.T, args ...string) (c *exec.Cmd, output string) {
 	t.Helper()
+	return beginWith(t, nil, args...)
+}
+
+func beginWith(t *testing.T, stdin io.Reader, args ...string) (c *exec.Cmd, output string) {
+	t.Helper()
 	file, err := os.CreateTemp("/run", "")
 	must(t, err)
 	c = exec.CommandContext(t.Context(), recover.Program, args...)
-	c.Stdout, c.Stderr = file, file
+	c.Stdin, c.Stdout, c.Stderr = stdin, file, file
 	must(t, errors.Join(c.Start(), file.Close()))
 	return c, file.Name()
 }

@@ -5,16 +5,18 @@ package onnode
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
 )
 
-// Requests and files are written as text here, in the form that release 55795600 has.
+// Files and the command lines of jobs are written as text here, in the form that release 55795600 has.
 const (
 	restartFile   = recover.Home + "/rollout.json"
 	restartWorker = "kubectl-etcd rollout work"
@@ -23,14 +25,36 @@ const (
 // The node has no certificates.
 var recoverOnNode = []string{"recover", "--on-node", "--overrule=certificate"}
 
-// ask sends a request of tune --apply.
-func ask(t *testing.T, request string) (s rollout.State) {
+// request returns the input for a call. The program answers a wrong mark with its own.
+func request(t *testing.T, body string, args ...string) io.Reader {
 	t.Helper()
-	code, out := run(t, strings.NewReader(request), "rollout")
-	if err := json.Unmarshal([]byte(out), &s); err != nil || code != 0 {
-		t.Fatalf("exit code %d, %v: %s", code, err, out)
+	_, out := run(t, strings.NewReader("wrong "), args...)
+	mark, _, _ := strings.Cut(strings.TrimSpace(out), " ")
+	return strings.NewReader(mark + ` {"Body":` + body + "}")
+}
+
+// call returns the answers to a request.
+func call(t *testing.T, body string, args ...string) string {
+	t.Helper()
+	code, out := run(t, request(t, body, args...), args...)
+	if code != 0 {
+		t.Fatalf("exit code %d: %s", code, out)
 	}
-	return s
+	return out
+}
+
+// ask sends a request of tune --apply, which must not be refused.
+func ask(t *testing.T, body string) rollout.State {
+	t.Helper()
+	var answer struct {
+		Failure *node.Failure
+		Body    rollout.State
+	}
+	_, text, _ := strings.Cut(call(t, body, "rollout"), " ")
+	if err := json.Unmarshal([]byte(text), &answer); err != nil || answer.Failure != nil {
+		t.Fatalf("%v: %s", err, text)
+	}
+	return answer.Body
 }
 
 // restart is the request for a restart that waits an hour for etcd.
@@ -38,9 +62,7 @@ var restart = fmt.Sprintf(`{"Start":{"ID":"a","Goal":{"snapshot-count":"5000"},"
 
 func beginRestart(t *testing.T) {
 	t.Helper()
-	if s := ask(t, restart); s.Refusal != "" {
-		t.Fatal(s.Refusal)
-	}
+	ask(t, restart)
 	eventually(t, "the new manifest is in place", func() bool { return read(etcdManifest) == after })
 }
 
@@ -52,16 +74,17 @@ func rebootDuringRestart(t *testing.T) {
 		`"GiveUpAfter":1000000,"Received":"2026-01-01T00:00:01Z","Begun":true,"Answered":true,"Failure":"","RolledBack":false}`, before, after))
 }
 
+var followArgs = []string{"recover", "serve", "follow"}
+
 // follow is the request that starts a recovery's job, in which the node waits for the others.
-func follow(id string, wait time.Duration) []string {
-	return []string{"recover", "serve", fmt.Sprintf(`{"Op":"follow","Job":{"ID":%q,"Unattended":true,"Port":2378,"GiveUpAfter":%d}}`, id, wait)}
+func follow(id string, wait time.Duration) string {
+	return fmt.Sprintf(`{"Job":{"ID":%q,"Unattended":true,"Port":2378,"GiveUpAfter":%d}}`, id, wait)
 }
 
 func TestToolRecoverRefusesDuringARestart(t *testing.T) {
 	onNode(t, func() {
 		beginRestart(t)
-		_, out := run(t, nil, "recover", "serve", `{"Op":"look"}`)
-		wantText(t, out, `"kind":"restart"`)
+		wantText(t, call(t, "{}", "recover", "serve", "look"), `"kind":"restart"`)
 		code, out := run(t, nil, append(recoverOnNode, "--dry-run")...)
 		if code != 7 {
 			t.Fatalf("exit code %d with --dry-run: %s", code, out)
@@ -78,8 +101,8 @@ func TestToolRestartRefusesDuringARecovery(t *testing.T) {
 	onNode(t, func() {
 		recovery, output := begin(t, recoverOnNode...)
 		eventually(t, "the recovery waits", func() bool { return strings.Contains(read(output), "waiting for the node that has the snapshot") })
-		if s := ask(t, restart); !strings.Contains(s.Refusal, "a recovery is under way") || read(restartFile) != "" {
-			t.Fatalf("got %+v", s)
+		if out := call(t, restart, "rollout"); !strings.Contains(out, "a recovery is under way") || read(restartFile) != "" {
+			t.Fatalf("got %s", out)
 		}
 
 		// A restart that was accepted just before the recovery began changes nothing.
@@ -121,10 +144,10 @@ func TestToolRecoverEndsAFrozenRestart(t *testing.T) {
 func TestToolRecoverEndsADeadRestart(t *testing.T) {
 	onNode(t, func() {
 		rebootDuringRestart(t)
-		if _, out := run(t, nil, "recover", "serve", `{"Op":"look"}`); strings.Contains(out, `"kind":"restart"`) {
+		if out := call(t, "{}", "recover", "serve", "look"); strings.Contains(out, `"kind":"restart"`) {
 			t.Errorf("it is an obstacle: %s", out)
 		}
-		_, out := run(t, nil, follow("a", time.Millisecond)...)
+		out := call(t, follow("a", time.Millisecond), followArgs...)
 		wantText(t, out, "tune --apply", "old manifest", "no other node has connected")
 		if read(etcdManifest) != before {
 			t.Errorf("the recovery would start etcd with:\n%s", read(etcdManifest))
@@ -135,7 +158,7 @@ func TestToolRecoverEndsADeadRestart(t *testing.T) {
 func TestToolRecoverDespiteADamagedRestart(t *testing.T) {
 	onNode(t, func() {
 		put(t, restartFile, "{")
-		_, out := run(t, nil, follow("a", time.Millisecond)...)
+		out := call(t, follow("a", time.Millisecond), followArgs...)
 		wantText(t, out, "warning", restartFile, "no other node has connected")
 	})
 }
@@ -155,16 +178,30 @@ func TestToolReleasedRestartResumes(t *testing.T) {
 func TestToolRecoveryJob(t *testing.T) {
 	onNode(t, func() {
 		const worker = `../kubectl-etcd recover serve {"Op":"work"}`
-		first, output := begin(t, follow("a", time.Hour)...)
+		first, output := beginWith(t, request(t, follow("a", time.Hour), followArgs...), followArgs...)
 		eventually(t, "the job runs", func() bool { return processes(worker) != nil })
 		killed := processes(worker)[0]
 		must(t, syscall.Kill(killed, syscall.SIGKILL))
 		eventually(t, "it runs again", func() bool { now := processes(worker); return len(now) == 1 && now[0] != killed })
 
-		_, out := run(t, nil, follow("b", time.Millisecond)...)
+		out := call(t, follow("b", time.Millisecond), followArgs...)
 		wantText(t, out, "no other node has connected")
 		must(t, first.Wait())
 		wantText(t, read(output), "another command has taken over")
 		eventually(t, "no process is left", func() bool { return processes(worker) == nil && processes("launch.sh") == nil })
+	})
+}
+
+// An earlier release has left a job. Its launcher runs the node's present copy, and a caller follows it.
+func TestToolReleasedRecoveryJobResumes(t *testing.T) {
+	onNode(t, func() {
+		put(t, node.RecoveryDir+"/job", `{"ID":"a","Request":"then","Unattended":true,"Port":2378,"GiveUpAfter":1000000}`)
+		if code, out := run(t, nil, "recover", "serve", `{"Op":"work"}`); code != 0 {
+			t.Fatalf("exit code %d: %s", code, out)
+		}
+		wantText(t, read(node.RecoveryDir+"/result"), `"alone"`)
+		put(t, node.RecoveryDir+"/result", `{"Error":"nothing was changed: as it was then","Proof":null}`)
+		wantText(t, call(t, "{}", "recover", "serve", "look"), `"Request":"then"`)
+		wantText(t, call(t, "{}", followArgs...), "as it was then")
 	})
 }

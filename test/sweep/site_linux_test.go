@@ -29,7 +29,7 @@ const gateScript = `#!/bin/sh
 real=` + gateDir + `/${0##*/}
 [ "$1" != -G ] && read -r fault skip failing 2>/dev/null <` + gateDir + `/failure || exec "$real" "$@"
 case $0 in
-*/ssh) name=$(echo ssh $(printf %s "$*" | grep -oE 'root@\w+|"Op":"\w+"|rollout( tunnel)?|serve rebuild|uname|chmod' | tr -d '"')) ;;
+*/ssh) name=$(echo ssh $(printf %s "$*" | grep -oE 'root@\w+|rollout( tunnel)?|serve \w+|uname|chmod')) ;;
 *) name="${0##*/} $1" ;;
 esac
 echo "$name" >>` + gateDir + `/log

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
@@ -130,7 +131,8 @@ func (v *visitor) observe(ctx context.Context, r nodeRequest) ([]health.Recorded
 	if err != nil {
 		return nil, err
 	}
-	r.Etcd, r.Timeout, r.User, r.Password = v.Name, v.Timeout, options.Username, options.Password
+	ctx = deadline.With(ctx, v.Timeout)
+	r.Etcd, r.User, r.Password = v.Name, options.Username, options.Password
 	for _, n := range v.nodes {
 		n.answer, n.err = nodeAnswer{}, n.copy.LogIn(ctx)
 	}
@@ -201,7 +203,7 @@ func (v *visitor) merge() ([]health.RecordedCluster, error) {
 
 // hasAnswered reports whether a node has failed for another reason than its login.
 func (n *visited) hasAnswered() bool {
-	return errors.As(n.err, new(*cli.ExplainedError)) || node.CannotRun(n.err)
+	return errors.As(n.err, new(*cli.ExplainedError)) || node.Answered(n.err) || node.CannotRun(n.err)
 }
 
 // explain returns the error of a node with its next steps.

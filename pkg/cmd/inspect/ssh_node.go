@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -20,13 +19,14 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
 )
 
-// observeArgument makes the command for nodes answer a nodeRequest. Both sides are the same version.
+// observeArgument makes the command for nodes answer a nodeRequest.
 const observeArgument = "observe"
 
-// nodeRequest is sent on stdin, because other users of a node can read a command line.
+var observeCall = node.Call[nodeRequest, nodeAnswer]{Args: []string{rollout.ServeCommand, observeArgument}}
+
+// nodeRequest asks a node what it sees.
 type nodeRequest struct {
 	Etcd           string
-	Timeout        time.Duration
 	User, Password string
 
 	Measure    bool // it is for health, and so is the rest
@@ -34,7 +34,7 @@ type nodeRequest struct {
 	Deep, Keys bool
 }
 
-// nodeAnswer is one line of JSON. It has a recording, so the node's secrets stay there.
+// nodeAnswer has a recording, so the node's secrets stay there.
 type nodeAnswer struct {
 	Recording json.RawMessage
 	Agents    map[string][]agent.Agent // by the name of their etcd
@@ -55,14 +55,9 @@ func askNode(ctx context.Context, program *node.TemporaryProgram, r nodeRequest)
 	if r.Measure && r.Deep {
 		limit += deepTime
 	}
-	request, _ := json.Marshal(r) // it has only plain values
-	var out answerBuffer
-	if err := program.Run(ctx, limit, bytes.NewReader(request), &out, rollout.ServeCommand, observeArgument); err != nil {
+	a, err = observeCall.Ask(ctx, program.Callee(), limit, r)
+	if err != nil {
 		return a, err
-	}
-	text := bytes.TrimSpace(out)
-	if err := json.Unmarshal(text[bytes.LastIndexByte(text, '\n')+1:], &a); err != nil { // a login script may have printed other lines
-		return a, fmt.Errorf("read the node's answer: %w", err)
 	}
 	seen, _, err := health.ReadRecording(bytes.NewReader(a.Recording))
 	if err != nil {
@@ -75,30 +70,18 @@ func askNode(ctx context.Context, program *node.TemporaryProgram, r nodeRequest)
 	return a, nil
 }
 
-// answerBuffer refuses more than a recording can have.
-type answerBuffer []byte
-
-func (b *answerBuffer) Write(p []byte) (int, error) {
-	if len(*b) > health.MaxRecordingSize {
-		return 0, health.ErrLargeRecording
-	}
-	*b = append(*b, p...)
-	return len(p), nil
-}
-
 // serveObservation is the node's side of askNode.
 func serveObservation(ctx context.Context, s *cli.Session) error {
-	var r nodeRequest
-	if err := json.NewDecoder(io.LimitReader(s.In, 1<<20)).Decode(&r); err != nil {
-		return fmt.Errorf("read the request: %w", err)
-	}
-	ctx = deadline.With(ctx, r.Timeout)
+	return observeCall.Serve(ctx, s.In, s.Out, func(ctx context.Context, r nodeRequest) (nodeAnswer, error) { return r.observe(ctx, s) })
+}
+
+func (r nodeRequest) observe(ctx context.Context, s *cli.Session) (nodeAnswer, error) {
 	s.HintFlags.Cluster = []string{"--on-node"} // the hints are for a person who logs in here
 	s.HintFlags.Typed = command.Line{Command: []string{"status"}, Flags: [][]string{s.HintFlags.Cluster}}
-	t := &cli.Target{Session: s, Name: r.Etcd, Timeout: r.Timeout, OnNode: true, NodeRoot: "/"}
+	t := &cli.Target{Session: s, Name: r.Etcd, Timeout: deadline.Timeout(ctx), OnNode: true, NodeRoot: "/"}
 	options, err := t.ConnectOptions()
 	if err != nil {
-		return err
+		return nodeAnswer{}, err
 	}
 	options.Username, options.Password = r.User, r.Password
 	reached, err := connect.Open(ctx, options)
@@ -112,14 +95,7 @@ func serveObservation(ctx context.Context, s *cli.Session) error {
 		}
 	}
 	a.Recording, err = health.MarshalRecording(seen, r.Password)
-	if err != nil {
-		return err
-	}
-	line, err := json.Marshal(a)
-	if err == nil {
-		_, err = fmt.Fprintf(s.Out, "\n%s\n", line)
-	}
-	return err
+	return a, err
 }
 
 // collect drops the errors of Collect, which are about Kubernetes' rights, or a caller that has gone.

@@ -201,7 +201,7 @@ func (o *recoverOptions) report() recover.Progress {
 // ownersWay adds to an error the restore procedure of the tool that manages this
 // control plane.
 func ownersWay(err error, more ...command.Text) error {
-	managed, absent := new(nodecheck.ManagedError), new(discover.NotFoundError)
+	managed, absent := new(node.ManagedError), new(discover.NotFoundError)
 	switch {
 	case errors.As(err, new(*node.ByHandError)): // explainByHand has more than a sentence
 	case errors.As(err, &managed):

@@ -9,13 +9,14 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
 // explainRefusal adds the next steps to an error of [recover.PlanCluster].
 func (o *recoverOptions) explainRefusal(err error, nodes []*recover.Remote) error {
-	missing, managed := new(recover.MissingError), new(nodecheck.ManagedError)
+	missing, managed := new(recover.MissingError), new(node.ManagedError)
 	oneMore := rerun.Set("--ssh", rerun.List(append(rerun.Each(o.ssh), rerun.Login)...))
 	quota := new(recover.QuotaError)
 	switch {

@@ -30,21 +30,15 @@ func newRecoverServeCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use: "serve REQUEST", Short: "Answer a request of a recovery, on a node", Args: cobra.ExactArgs(1), Hidden: true,
 		RunE: func(c *cobra.Command, args []string) error {
-			if request, ok := strings.CutPrefix(args[0], replace.Prefix); ok {
-				return replace.Serve(c.Context(), request, o.In, o.Out, recover.IsUnderWay)
+			switch protocol, isTunnel := strings.CutPrefix(args[0], replace.TunnelPrefix); {
+			case isTunnel:
+				return replace.Tunnel(c.Context(), protocol, o.In, o.Out)
+			case args[0] == replace.Argument:
+				return replace.Serve(c.Context(), o.In, o.Out, recover.IsUnderWay)
+			case args[0] == rebuild.Argument:
+				return rebuild.Serve(c.Context(), o.In, o.Out, o.worker().Prove)
 			}
-			if args[0] == rebuild.Argument {
-				if err := rebuild.Serve(c.Context(), o.In, o.Out, o.worker().Prove); err != nil {
-					return errors.New(err.Error()) // the caller adds the hints
-				}
-				return nil
-			}
-			err := recover.ServeCaller(c.Context(), args[0], o.In, o.Out, o.worker().Work)
-			absent, _ := errors.AsType[*discover.NotFoundError](err)
-			if recover.Refuses(err) || absent != nil && absent.Restore == "" { // the caller adds the hints, with its own command line
-				return errors.New(err.Error())
-			}
-			return ownersWay(err)
+			return recover.ServeCaller(c.Context(), args[0], o.In, o.Out, o.worker().Work)
 		},
 	}
 }
@@ -77,10 +71,14 @@ func (o *recoverOptions) onAllNodes(ctx context.Context, file *source.Restorable
 // explainUnreached adds the next steps to an error of [recover.Reach].
 func (o *recoverOptions) explainUnreached(err error, tried []node.Target) error {
 	unreached, ok := errors.AsType[*recover.UnreachedError](err)
-	switch {
+	switch absent, isBare := errors.AsType[*discover.NotFoundError](err); {
 	case !ok:
 		return err
-	case unreached.None && errors.As(err, new(*discover.NotFoundError)):
+	case unreached.None && errors.As(err, new(*node.ManagedError)):
+		return ownersWay(unreached.Err)
+	case unreached.None && isBare && absent.Restore != "":
+		return cli.WithHint(errors.New(err.Error()), "%s", absent.Restore)
+	case unreached.None && isBare:
 		return o.explainBare(errors.New(err.Error()))
 	case !unreached.None || len(o.ssh) > 0:
 		return cli.LoginHint(unreached.Err, tried[0])

@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -21,9 +22,9 @@ func TestOwnersWay(t *testing.T) {
 		code int
 		want []string
 	}{
-		{ownersWay(&nodecheck.ManagedError{Owner: discover.Owner{Kind: "RKE2", Managed: true, Restore: "run X"}}), cli.ExitError,
+		{ownersWay(&node.ManagedError{Owner: discover.Owner{Kind: "RKE2", Managed: true, Restore: "run X"}}), cli.ExitError,
 			[]string{"RKE2 manages etcd", "hint: run X"}},
-		{ownersWay(&nodecheck.ManagedError{Owner: discover.Owner{Kind: "A", Advice: "see Y"}}, cli.OverrideHint), cli.ExitError,
+		{ownersWay(&node.ManagedError{Owner: discover.Owner{Kind: "A", Advice: "see Y"}}, cli.OverrideHint), cli.ExitError,
 			[]string{"hint: see Y", "--overrule owner"}},
 		{ownersWay(&discover.NotFoundError{Reason: "k3s", Instead: command.Textf("look"), Restore: "run Z"}), cli.ExitNotFound, []string{"hint: run Z"}},
 		{ownersWay(&discover.NotFoundError{Reason: "it is a worker", Instead: command.Textf("look")}), cli.ExitNotFound, []string{"hint: look"}},

@@ -38,7 +38,7 @@ func (c *Cluster) Plan(ctx context.Context, overview etcd.Overview) (Plan, error
 		if err != nil {
 			return plan, fmt.Errorf("%s: %w", step.Host, err)
 		}
-		for _, f := range a.Findings {
+		for _, f := range a.Obstacles {
 			instead := ByHand
 			if f.Fix != "" {
 				instead = command.Textf("on %s, %s; then run this again: %s", step.Host, f.Fix, rerun.Same())

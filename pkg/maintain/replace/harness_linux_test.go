@@ -14,6 +14,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/embed"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/steady"
@@ -97,19 +98,22 @@ func (w *world) lose() *box {
 }
 
 // serve answers a request, and plays the kubelet meanwhile.
-func (w *world) serve(ctx context.Context, b *box, r request) answer {
+func (w *world) serve(ctx context.Context, b *box, r request) (a answer, failure error) {
 	s, err := findSite(b.root, noRecovery)
 	must(w.t, err)
 	s.second = 2 * time.Millisecond
-	answered := make(chan answer, 1)
-	go func() { answered <- s.serve(context.WithoutCancel(ctx), r) }()
+	answered := make(chan struct{})
+	go func() {
+		defer close(answered)
+		a, failure = s.serve(deadline.With(context.WithoutCancel(ctx), patience), r)
+	}()
 	for {
 		select {
-		case a := <-answered:
+		case <-answered:
 			if !exists(b.manifest()) {
 				b.Stop()
 			}
-			return a
+			return a, failure
 		case <-time.After(s.second):
 		}
 		if r.Op == opStart && b.Server == nil && exists(b.manifest()) {
@@ -133,12 +137,13 @@ func (w *world) machine(b *box) *Machine {
 		var r request
 		text, _ := json.Marshal(sent)
 		must(w.t, json.Unmarshal(text, &r))
-		r.Timeout = patience
-		a := w.serve(ctx, b, r)
-		if r.Op == opLook || r.Op == opCheck {
-			return a, nil
+		a, failure := w.serve(ctx, b, r)
+		if r.Op != opLook && r.Op != opCheck {
+			if err := w.point("the answer to " + string(r.Op)); err != nil {
+				return a, err
+			}
 		}
-		return a, w.point("the answer to " + string(r.Op))
+		return a, failure
 	}
 	_, err := m.ask(w.t.Context(), request{Op: opLook})
 	must(w.t, err)

@@ -2,15 +2,12 @@ package replace
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
@@ -54,39 +51,24 @@ func through(t node.Target, options etcd.Options) *Machine {
 	return &Machine{
 		Login: t.Name, options: options,
 		dial: func(ctx context.Context, protocol string) (net.Conn, error) {
-			return t.Shell.Dial(ctx, request{Op: opTunnel, Protocol: protocol}.script())
+			return t.Shell.Dial(ctx, "exec "+command.Join([]string{program, "recover", "serve", TunnelPrefix + protocol}))
 		},
-		send: func(ctx context.Context, r request) (a answer, err error) {
-			ctx, cancel := context.WithTimeout(ctx, 2*changeLimit+time.Minute) // it may wait for an earlier request
-			defer cancel()
-			line, err := t.Shell.Ask(ctx, r.script(), nil)
-			if err != nil {
-				return a, err
-			}
-			if err := json.Unmarshal(line, &a); err != nil {
-				return a, fmt.Errorf("read the machine's answer: %w", err)
-			}
-			return a, nil
+		send: func(ctx context.Context, r request) (answer, error) {
+			const limit = 2*changeLimit + time.Minute // it may wait for an earlier request
+			return call.Ask(ctx, node.Callee{Shell: t.Shell, Program: program}, limit, r)
 		},
 	}
-}
-
-func (r request) script() string {
-	text, _ := json.Marshal(r) // it has only plain values
-	return "exec " + command.Join([]string{program, "recover", "serve", Prefix + string(text)})
 }
 
 func (m *Machine) ask(ctx context.Context, r request) (answer, error) {
-	r.Timeout = deadline.Timeout(ctx)
 	a, err := m.send(ctx, r)
 	switch {
-	case err != nil:
-		return a, err
-	case a.Failure != "":
-		return a, &MachineError{a.Failure}
+	case err == nil:
+		m.Survey = a.Survey
+	case node.Answered(err) && !node.CannotRun(err):
+		err = &MachineError{err.Error()}
 	}
-	m.Survey = a.Survey
-	return a, nil
+	return a, err
 }
 
 // Source returns a connection to the machine's etcd through its shell. That works while its kubelet has no API server.

@@ -111,9 +111,8 @@ func TestWrongMachine(t *testing.T) {
 		"it is a member":  {Op: opStop, Roster: plan.roster},
 		"is no learner":   {Op: opStart, Roster: plan.roster, Learner: healthy.ID()},
 	} {
-		r.Timeout = patience
-		if a := w.serve(t.Context(), healthy, r); !strings.Contains(fmt.Sprint(a), want) || a.Survey.Kept != nil || !exists(healthy.manifest()) {
-			t.Errorf("want %q, and no change: %+v", want, a)
+		if a, err := w.serve(t.Context(), healthy, r); !strings.Contains(fmt.Sprint(a, err), want) || a.Survey.Kept != nil || !exists(healthy.manifest()) {
+			t.Errorf("want %q, and no change: %+v, %v", want, a, err)
 		}
 	}
 	write(t, lost.manifest()+".bak", manifest(lost.Name, lost.PeerURL, lost.ClientURL, lost.Dir))

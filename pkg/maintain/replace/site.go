@@ -2,7 +2,6 @@ package replace
 
 import (
 	"context"
-	"crypto/tls"
 	"net"
 	"os"
 	"path/filepath"
@@ -91,19 +90,6 @@ func (s *site) listens(ctx context.Context) bool {
 		_ = conn.Close() // nothing was sent
 	}
 	return err == nil
-}
-
-// dial connects to etcd. No key leaves the machine.
-func (s *site) dial(ctx context.Context, protocol string) (net.Conn, error) {
-	config, err := s.ClientTLS()
-	switch {
-	case err != nil:
-		return nil, err
-	case config == nil:
-		return (&net.Dialer{}).DialContext(ctx, "tcp", s.ClientURL().Host)
-	}
-	config.NextProtos = []string{protocol}
-	return (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", s.ClientURL().Host)
 }
 
 func exists(path string) bool {

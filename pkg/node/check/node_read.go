@@ -22,11 +22,6 @@ import (
 // ErrUnsupported is returned on nodes that neither kubeadm nor k3s has set up.
 var ErrUnsupported = errors.New("recover supports only control plane nodes that kubeadm or k3s has set up")
 
-// ManagedError is returned if another tool manages the etcd.
-type ManagedError struct{ Owner discover.Owner }
-
-func (e *ManagedError) Error() string { return e.Owner.Kind + " manages this etcd" }
-
 // ReadNode reads the control plane node whose disk is at root. It refuses one that this program can't stop and start.
 func ReadNode(root string) (*Node, error) {
 	local, err := discover.ReadNode(root)
@@ -47,7 +42,7 @@ func nodeOf(local *discover.Local, kubernetes string) (*Node, error) {
 		return serviceNode(c, kubernetes)
 	}
 	if c.Owner.Managed {
-		return nil, &ManagedError{c.Owner}
+		return nil, &node.ManagedError{Owner: c.Owner}
 	}
 	if c.Distro != "kubeadm" {
 		return nil, ErrUnsupported

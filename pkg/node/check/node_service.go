@@ -46,7 +46,7 @@ func serviceNode(c discover.LocalCluster, kubernetes string) (*Node, error) {
 	}
 	switch {
 	case system.ID != distro.K3s && !system.Plain():
-		return nil, &node.ByHandError{System: system, Err: &ManagedError{c.Owner}}
+		return nil, &node.ByHandError{System: system, Err: &node.ManagedError{Owner: c.Owner}}
 	case c.Remote:
 		return nil, byHand(errors.New("this node runs an API server, but its etcd is on other hosts"))
 	case system.Plain() && c.APIServerManifest == "" && c.Kubeconfig == "":

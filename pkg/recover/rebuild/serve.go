@@ -1,9 +1,7 @@
 package rebuild
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,13 +13,12 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
-	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 )
 
-// Argument is that of "recover serve" for [Serve]. The request itself has keys, so it comes on standard input.
+// Argument is that of "recover serve" for [Serve].
 const Argument = "rebuild"
 
 type op string
@@ -37,8 +34,6 @@ type request struct {
 	Op    op
 	Order order
 	Proof *recover.Proof
-
-	Timeout time.Duration `json:",omitempty"` // the caller's --timeout
 }
 
 type answer struct {
@@ -54,22 +49,10 @@ const (
 	programLimit = 3 * time.Minute
 )
 
-func (m *Machine) ask(ctx context.Context, r request) (a answer, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
-	defer cancel()
-	r.Timeout = deadline.Timeout(ctx)
-	text, err := json.Marshal(r)
-	if err != nil {
-		return a, err
-	}
-	line, err := m.target.Shell.Ask(ctx, "exec "+command.Join([]string{recover.Program, "recover", "serve", Argument}), bytes.NewReader(text))
-	if err != nil {
-		return a, err
-	}
-	if err := json.Unmarshal(line, &a); err != nil {
-		return a, fmt.Errorf("read the machine's answer: %w", err)
-	}
-	return a, nil
+var call = node.Call[request, answer]{Args: []string{"recover", "serve", Argument}}
+
+func (m *Machine) ask(ctx context.Context, r request) (answer, error) {
+	return call.Ask(ctx, node.Callee{Shell: m.target.Shell, Program: recover.Program}, answerLimit, r)
 }
 
 // Prove tests the control plane after the recovery in a journal.
@@ -80,33 +63,26 @@ const serving node.Lock = node.Home + "/rebuild"
 
 // Serve answers one request of a [Machine], on that machine.
 func Serve(ctx context.Context, in io.Reader, out io.Writer, prove Prove) error {
-	var r request
-	if err := json.NewDecoder(io.LimitReader(in, 4*nodefiles.Limit)).Decode(&r); err != nil {
-		return fmt.Errorf("read the request: %w", err)
-	}
-	ctx = deadline.With(ctx, r.Timeout)
-	unlock, err := serving.Take(ctx, answerLimit/2)
-	if err != nil {
-		return fmt.Errorf("wait for another rebuild on this machine: %w", err)
-	}
-	defer unlock()
-	var a answer
-	switch s := here(); r.Op {
-	case opSurvey:
-		a.Survey, err = s.survey(ctx)
-	case opCheck:
-		a.findings, err = s.check(ctx, r.Order)
-	case opFurnish:
-		a.findings, err = s.furnish(ctx, r.Order)
-	case opConclude:
-		a.Result, err = s.conclude(ctx, r.Proof, prove)
-	default:
-		err = fmt.Errorf("%w: this one doesn't know the request %q", recover.ErrProgram, r.Op)
-	}
-	if err != nil {
-		return err
-	}
-	return json.NewEncoder(out).Encode(a)
+	return call.Serve(ctx, in, out, func(ctx context.Context, r request) (a answer, err error) {
+		unlock, err := serving.Take(ctx, answerLimit/2)
+		if err != nil {
+			return a, fmt.Errorf("wait for another rebuild on this machine: %w", err)
+		}
+		defer unlock()
+		switch s := here(); r.Op {
+		case opSurvey:
+			a.Survey, err = s.survey(ctx)
+		case opCheck:
+			a.findings, err = s.check(ctx, r.Order)
+		case opFurnish:
+			a.findings, err = s.furnish(ctx, r.Order)
+		case opConclude:
+			a.Result, err = s.conclude(ctx, r.Proof, prove)
+		default:
+			err = fmt.Errorf("%w: this one doesn't know the request %q", recover.ErrProgram, r.Op)
+		}
+		return a, err
+	})
 }
 
 // site is the machine that this process runs on.
@@ -118,7 +94,7 @@ type site struct {
 }
 
 func here() site {
-	return site{root: "/", run: run, job: node.Recovery(), kubelet: "http://127.0.0.1:10248/healthz"}
+	return site{root: "/", run: run, job: node.Recovery(), kubelet: nodecheck.KubeletHealth}
 }
 
 func (s site) at(path string) string { return filepath.Join(s.root, path) }

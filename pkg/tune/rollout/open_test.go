@@ -41,6 +41,23 @@ func fakeProgram(t *testing.T) *node.Binary {
 	return program
 }
 
+func answerWith(in io.Reader, out io.Writer, s State, err error) error {
+	return call.Serve(context.Background(), in, out, func(context.Context, request) (State, error) { return s, err })
+}
+
+// Only a lost connection is tried again. After one, a run goes on as if the node had begun its restart.
+func TestARefusalIsFinal(t *testing.T) {
+	asked := 0
+	n := &Node{send: through(func(_ context.Context, _ string, in io.Reader, out io.Writer) error {
+		asked++
+		return answerWith(in, out, State{}, errRecovery)
+	}, "program")}
+	err := (&Rollout{}).ask(t.Context(), n, request{}, time.Second)
+	if err == nil || err.Error() != errRecovery.Error() || asked != 1 {
+		t.Errorf("after %d requests: %v", asked, err)
+	}
+}
+
 func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
 	program := fakeProgram(t)
 	forbidden := &apierrors.StatusError{ErrStatus: metav1.Status{Code: http.StatusForbidden}}
@@ -68,7 +85,7 @@ func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
 					return c.failure
 				}
 				if request != nil {
-					_, err = io.WriteString(answer, "{}")
+					err = answerWith(request, answer, State{}, nil)
 				} else {
 					_, err = io.WriteString(answer, "x86_64")
 				}
@@ -86,7 +103,8 @@ func TestOpenBySSH(t *testing.T) {
 	program := fakeProgram(t)
 	shell := func(_ context.Context, _ string, request io.Reader, answer io.Writer) (err error) {
 		if request != nil {
-			_, err = io.WriteString(answer, "Welcome!\n"+`{"Member":"node0","Host":"10.0.0.1"}`+"\n")
+			_, _ = io.WriteString(answer, "Welcome!\n")
+			err = answerWith(request, answer, State{Member: "node0", Host: "10.0.0.1"}, nil)
 		} else {
 			_, err = io.WriteString(answer, "Welcome!\nx86_64\n")
 		}

@@ -1,12 +1,10 @@
 package rollout
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -115,7 +113,7 @@ func (r *Rollout) begin(ctx context.Context) error {
 // compares the others with it.
 func (r *Rollout) BelongTo(pods []discover.Pod) error {
 	runsOne := func(n *Node) bool {
-		return n.Host == "" || slices.ContainsFunc(pods, func(p discover.Pod) bool { return restore.Target{PeerURLs: p.PeerURLs}.Host() == n.Host })
+		return slices.ContainsFunc(pods, func(p discover.Pod) bool { return restore.Target{PeerURLs: p.PeerURLs}.Host() == n.Host })
 	}
 	if len(pods) == 0 || len(pods) < len(r.Nodes) && slices.ContainsFunc(r.Nodes, runsOne) {
 		return nil
@@ -145,18 +143,8 @@ func Members(targets []node.Target, program *node.Binary) (members []etcd.Source
 
 // through returns a func that runs [Serve] on a node.
 func through(shell node.Shell, program string) func(context.Context, request) (State, error) {
-	return func(ctx context.Context, r request) (s State, err error) {
-		ctx, cancel := context.WithTimeout(ctx, answerLimit)
-		defer cancel()
-		text, err := json.Marshal(r)
-		if err != nil {
-			return s, err
-		}
-		answer, err := shell.Ask(ctx, "exec "+command.Join([]string{program, ServeCommand}), bytes.NewReader(text))
-		if err == nil {
-			err = json.Unmarshal(answer, &s)
-		}
-		return s, err
+	return func(ctx context.Context, r request) (State, error) {
+		return call.Ask(ctx, node.Callee{Shell: shell, Program: program}, deadline.Scale(ctx, answerLimit), r)
 	}
 }
 
@@ -175,13 +163,13 @@ func (r *Rollout) ask(ctx context.Context, n *Node, q request, limit time.Durati
 	var s State
 	node.Patience{Limit: limit, Quiet: patience / 4, Notice: r.notice}.Reconnect(ctx, n.name, func() bool {
 		s, err = n.send(ctx, q)
-		return err == nil
+		return err == nil || node.Answered(err)
 	})
 	switch {
+	case node.Answered(err):
+		return err
 	case err != nil:
 		return cmp.Or(ctx.Err(), fmt.Errorf("%w: %w", ErrUnreached, err))
-	case s.Refusal != "":
-		return errors.New(s.Refusal)
 	}
 	n.State = s
 	return nil

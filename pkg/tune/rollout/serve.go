@@ -2,7 +2,6 @@ package rollout
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -47,27 +46,20 @@ type request struct {
 type State struct {
 	nodecheck.Probe
 	Member         string
-	Host           string // where the other members reach it; empty if the node's program doesn't say
+	Host           string // where the other members reach it
 	File, Manifest string // of etcd
 	Running        bool   // etcd's process has the arguments in Manifest
 	Obstacles      []nodecheck.Obstacle
 	Job            *Job   // the last one; nil if there is none
 	Rejected       string // what etcd says about the flags to check, if it doesn't accept them
 	Remembered     remembrance
-	Refusal        string // why the request was not carried out
 }
+
+var call = node.Call[request, State]{Args: []string{ServeCommand}}
 
 // Serve answers one request, on a node.
 func Serve(ctx context.Context, in io.Reader, out io.Writer, recovers nodecheck.RecoveryTest) error {
-	var r request
-	if err := json.NewDecoder(in).Decode(&r); err != nil {
-		return fmt.Errorf("read the request: %w", err)
-	}
-	s, err := serve(ctx, r, recovers)
-	if err != nil {
-		s.Refusal = err.Error()
-	}
-	return json.NewEncoder(out).Encode(s)
+	return call.Serve(ctx, in, out, func(ctx context.Context, r request) (State, error) { return serve(ctx, r, recovers) })
 }
 
 var errRecovery = errors.New("a recovery is under way; run this again when it has ended")
