@@ -48,6 +48,7 @@ linters:
           list-mode: lax
           files:
             - "**/pkg/command/*.go"
+            - "**/pkg/command/hint/*.go"
             - "**/pkg/command/rerun/*.go"
             - "**/pkg/deadline/*.go"
             - "**/pkg/distro/*.go"
@@ -62,6 +63,7 @@ linters:
               desc: imports only go down the layers of docs/architecture.md
           allow:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/command$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/deadline$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/distro$
@@ -85,6 +87,7 @@ linters:
               desc: imports only go down the layers of docs/architecture.md
           allow:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/command$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/deadline$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/distro$
@@ -109,6 +112,7 @@ linters:
               desc: they know pods and nodes, not etcd's API
           allow:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/command$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/deadline$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/discover$
@@ -145,6 +149,7 @@ linters:
               desc: what is done with a member is not connect's
           allow:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/command$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/deadline$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/discover$

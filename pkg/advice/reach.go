@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 // OpenPeerPort is for a peer address that was dialled in vain. If the connection was refused, nothing may listen there.
@@ -63,7 +64,7 @@ func ReachMember(machine string) Action {
 // ReachAny is for endpoints of which none answers.
 func ReachAny() Action {
 	return say("check that --endpoints is right; then log in to a control plane node, and run there as root: %s", statusOnNode).
-		Or(say("start etcd")).Or(Worded(IfGone))
+		Or(say("start etcd")).Or(Worded(hint.IfGone))
 }
 
 // LeaveOutEndpoint is for an address that no member has.

@@ -8,10 +8,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
 
-// IfGone is the last advice when nothing of a control plane answers. Only the user knows whether it will come back.
-var IfGone = command.Textf("if all control plane machines are gone or were reset, rebuild on a bare one: %s",
-	command.New(command.Nothing, "recover", "--rebuild", "--ssh", "USER@NODE", "--identity", "FILE", "--latest"))
-
 var (
 	fromThisNode = command.New(command.Nothing, "recover", "--on-node", "--from-this-node")
 	fromBackup   = command.New(command.Nothing, "recover", "FILE", "--on-node")

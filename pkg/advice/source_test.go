@@ -85,9 +85,8 @@ func wantOnly(t *testing.T, match func(ast.Node) bool, excepted []string, skippe
 func TestNoCodeSearchesTheTextOfAFix(t *testing.T) {
 	t.Parallel()
 	wantOnly(t, searchesAFix, []string{
-		"pkg/cmd/cli/deadend.go",         // it cuts an error's hints at their punctuation, to drop the command that has just failed
-		"pkg/cmd/cli/fault_obstacles.go", // it makes a hint of each line
-		"pkg/health/recording_forms.go",  // it stores words and commands apart
+		"pkg/node/check/obstacle_hint.go", // it makes a hint of each line
+		"pkg/health/recording_forms.go",   // it stores words and commands apart
 	})
 }
 

@@ -13,13 +13,14 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // ErrNotReadBack means that the agents run, and no backup of theirs could be read back.
-var ErrNotReadBack = errors.New("the first backup was not read back")
+var ErrNotReadBack = hint.New("the first backup was not read back", hint.Outcome.Say("see each agent: %s", hint.SeeAgents))
 
 // ReadBack says how the caller has read a backup.
 type ReadBack string

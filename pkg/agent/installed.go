@@ -14,11 +14,13 @@ import (
 	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 	batchclient "k8s.io/client-go/kubernetes/typed/batch/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 var (
 	// ErrHelm means that the agent belongs to a Helm release, which would undo any change.
-	ErrHelm = errors.New("the agent was installed with Helm")
+	ErrHelm = hint.New("the agent was installed with Helm", hint.Plain.Say("change it with helm upgrade, or remove it with helm uninstall"))
 	// ErrDeployment means that the agent is a Deployment. It would go on writing beside new agents, with its own keys and rules.
 	ErrDeployment = errors.New("the agent is a Deployment of an earlier build, which this one can't change or remove")
 )

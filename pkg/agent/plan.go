@@ -8,6 +8,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -67,9 +69,10 @@ type Plan struct {
 
 var (
 	// ErrNoNode means that no control plane node can run an agent now.
-	ErrNoNode = errors.New("no control plane node is ready for an agent")
+	ErrNoNode = hint.New("no control plane node is ready for an agent", hint.Plain.Say("see which members are down: %s", hint.SeeStatus))
 	// ErrFolderNode means that the agent would move away from the only node that has its folder.
-	ErrFolderNode = errors.New("the agent would leave its archive behind")
+	ErrFolderNode = hint.New("the agent would leave its archive behind",
+		hint.Plain.Say("start that node; or start a new archive on another one: %s", rerun.Set("--node", rerun.Node)))
 )
 
 // Plan plans an installation, and lets the API server check it. It changes nothing.

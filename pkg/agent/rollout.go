@@ -13,12 +13,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 var (
 	// ErrNotStarted means that a new agent doesn't get ready. Agents that it has not replaced yet keep running.
-	ErrNotStarted = errors.New("the agent doesn't get ready")
+	ErrNotStarted = hint.New("the agent doesn't get ready", hint.Plain.Say("see each agent: %s", hint.SeeAgents))
 
 	errNotPulled = fmt.Errorf("%w, because its image can't be pulled", ErrNotStarted)
 )

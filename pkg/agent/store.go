@@ -14,13 +14,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // ErrExpiringKeys means that the caller's credentials for the store are temporary, so the backup would soon stop.
-var ErrExpiringKeys = errors.New("your credentials for the store expire, so an agent can't use them")
+var ErrExpiringKeys = hint.New("your credentials for the store expire, so an agent can't use them",
+	hint.Plain.Say("use keys that don't expire, or a workload identity: %s", rerun.Set("--service-account", rerun.Account).Without("--env-from")).
+		And("if your AWS profile assumes a role, use its source profile, and add the option role=ARN to the location"))
 
 // Store is the way to an archive's bucket.
 type Store struct {

@@ -6,6 +6,9 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -33,9 +36,11 @@ var (
 	ErrFarBehind = errors.New("the next changes are too far back to be watched")
 	// ErrEventsWithheld means that etcd sends no events for some revisions, because the user's role
 	// doesn't allow reading every key.
-	ErrEventsWithheld = errors.New("etcd hides some keys from this user")
+	ErrEventsWithheld = hint.New("etcd hides some keys from this user",
+		hint.Plain.Say("log in as an etcd user that may read every key: %s", rerun.Set("--etcd-user", rerun.User)))
 	// ErrDisagree means that members have different data at the same revision.
-	ErrDisagree = errors.New("members hold different data")
+	ErrDisagree = hint.New("members hold different data",
+		hint.Plain.Say("see which member differs: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep")))
 )
 
 // MaxBehind is how many revisions back a watch may start. Starting 4,200 back kept a server busy

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 )
@@ -18,7 +20,8 @@ import (
 const maxLag = 1000
 
 // ErrAuthority means that the given certificate authority verifies only a minority of the members.
-var ErrAuthority = errors.New("the members' certificates are signed by different CAs")
+var ErrAuthority = hint.New("the members' certificates are signed by different CAs",
+	hint.Plain.Say("pass the CA certificate of your cluster: %s", rerun.Set("--cacert", rerun.File)))
 
 var errLearner = errors.New("it is a learner, which gives no snapshot")
 

@@ -22,6 +22,8 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -31,13 +33,16 @@ import (
 var (
 	// ErrQuota means that the snapshot was stopped because the member's database grew towards its
 	// quota.
-	ErrQuota = errors.New("stopped before the quota")
+	ErrQuota = hint.New("stopped before the quota",
+		hint.Plain.Say("nothing was saved: etcd grows during a backup, and its database is nearly full. Free space first: %s",
+			command.New(command.Cluster, "defrag")))
 	// ErrStalled means that a member sent nothing for too long.
-	ErrStalled = errors.New("snapshot stalled")
+	ErrStalled = hint.New("snapshot stalled",
+		hint.Outcome.Say("nothing was saved. Choose a healthy member from this list: %s; then back it up: %s", hint.SeeStatus, hint.FromMember))
 	// ErrNoMember means that no member gave a snapshot. Each member's Failure is joined to it.
-	ErrNoMember = errors.New("no member gave a snapshot")
+	ErrNoMember = hint.New("no member gave a snapshot", hint.Permission.Choose(waysWithoutMembers))
 	// ErrWrite means that the snapshot could not be written to its destination.
-	ErrWrite = errors.New("write snapshot")
+	ErrWrite = hint.New("write snapshot", hint.Outcome.Choose(waysToWrite))
 )
 
 // Failure is why a member gave no snapshot.

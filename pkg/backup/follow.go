@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -21,7 +22,7 @@ import (
 
 // ErrBaseNeeded means that the changes can't continue from the end of the archive, and
 // ArchiveOptions allows no new base.
-var ErrBaseNeeded = errors.New("a full backup is needed first")
+var ErrBaseNeeded = hint.New("a full backup is needed first", hint.Plain.Say("take a full backup: %s", hint.TakeBase))
 
 const (
 	// idleEvery is how often the archive gets a note that nothing has changed.

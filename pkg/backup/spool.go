@@ -2,12 +2,13 @@ package backup
 
 import (
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"hash"
 	"io"
 	"sync"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -15,7 +16,8 @@ import (
 
 // ErrSpoolFull means that the store accepted nothing for so long that the changes waiting for it
 // reached SpoolMax.
-var ErrSpoolFull = errors.New("too many changes wait to be uploaded")
+var ErrSpoolFull = hint.New("too many changes wait to be uploaded",
+	hint.Plain.Say("the archive could not be reached for too long; when it can be reached again, take a new full backup: %s", rerun.Same()))
 
 // spool keeps captured changes until they are in the archive. Those of an encrypted archive are in
 // folder, and outlive the process. Others are encrypted with a key in memory, and end with it.

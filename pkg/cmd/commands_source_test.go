@@ -58,7 +58,7 @@ func TestNothingStandsBehindACommand(t *testing.T) {
 	count := 0
 	for _, files := range packages {
 		commands := map[string]bool{} // variables and functions that are commands, or texts that end with one
-		for _, file := range slices.Concat(packages[filepath.FromSlash("../../pkg/cmd/cli")], files) {
+		for _, file := range slices.Concat(packages[filepath.FromSlash("../cmd/cli")], packages[filepath.FromSlash("../command/hint")], files) {
 			ast.Inspect(file, func(node ast.Node) bool {
 				switch node := node.(type) {
 				case *ast.ValueSpec:
@@ -106,7 +106,7 @@ func TestNothingStandsBehindACommand(t *testing.T) {
 func isCommand(value ast.Expr, names map[string]bool) bool {
 	text := types.ExprString(value)
 	name, _, _ := strings.Cut(text, "(")
-	return name == "command.New" || strings.HasPrefix(name, "rerun.") || names[strings.TrimPrefix(name, "cli.")]
+	return name == "command.New" || strings.HasPrefix(name, "rerun.") || names[strings.TrimPrefix(strings.TrimPrefix(name, "cli."), "hint.")]
 }
 
 func parseFile(t *testing.T, file string) *ast.File {
@@ -158,7 +158,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 		"added.ID.String()": {member.ID().String()}, "add.Member": {"node9"}, "name": {"node9"}, "peerURLs": {"https://10.0.0.9:2380"}, "path": {dir + "/snapshot.db"}, "use": {dir + "/snapshot.db"},
 		`strings.Join(add.PeerURLs, ",")`: {"https://10.0.0.9:2380"}, `strings.Join(view.Member.PeerURLs, ",")`: {"https://10.0.0.9:2380"},
 	}
-	values["rerun.Number.String()"], values["err.Newest"] = []string{"7"}, values["path"]
+	values["rerun.Number.String()"], values["e.Newest"] = []string{"7"}, values["path"]
 	values["folder.Newest"] = values["path"]
 	// Several words at once.
 	values["deleted"] = slices.Concat([]string{"tail"}, flags.Archive, []string{"--deletes", "-n", "tenant"})

@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
@@ -87,7 +88,7 @@ func TestDeadEndsAreLeftOut(t *testing.T) {
 		err   error
 		want  []string // the beginnings of the first hints
 	}{
-		{"status -o wide --timeout 1s --on-node", own("look: %s", cli.SeeStatus), []string{"see what this command needs: kubectl etcd status --help"}},
+		{"status -o wide --timeout 1s --on-node", own("look: %s", hint.SeeStatus), []string{"see what this command needs: kubectl etcd status --help"}},
 		{"backup --relay", relay.ErrForeign, []string{"nothing was sent to that pod; use --helper instead of --relay: kubectl etcd backup --helper"}},
 		{"backup --helper", relay.ErrForeign, []string{"nothing was sent to that pod", "see what is wrong: kubectl etcd status --helper"}},
 		{"backup", connect.ErrNeedsCertificate, []string{"use the certificate of", "or allow that, and all else that this command would ask for: kubectl etcd backup --yes"}},
@@ -95,11 +96,11 @@ func TestDeadEndsAreLeftOut(t *testing.T) {
 		{"backup", own("first: %s; then run it: %s", rerun.Add("--latest"), rerun.Add("--yes")), []string{"run it: kubectl etcd backup --yes"}},
 		{"verify", own("first: %s; or: %s", rerun.Overrule(rerun.NoChecksum), rerun.Overrule(rerun.Unprotected)),
 			[]string{"or: kubectl etcd verify --overrule unprotected"}},
-		{"backup", own("ask: %s; or wait: %s", command.New(command.Nothing, "rollout"), cli.SameAgain), []string{"wait: kubectl etcd backup"}},
+		{"backup", own("ask: %s; or wait: %s", command.New(command.Nothing, "rollout"), rerun.Same()), []string{"wait: kubectl etcd backup"}},
 		{"backup -f 'a; b --force'", own("replace it: %s", rerun.Add("--overwrite")), []string{"replace it: kubectl etcd backup --file 'a; b --force' --overwrite"}},
 		{"tail --archive a --since 5", source.ErrNoChanges, []string{"run this: kubectl etcd tail --archive a"}},
-		{"status --on-node", own("on node1: %s", rerun.Elsewhere{Command: cli.SeeStatus}), []string{"on node1: kubectl etcd status --on-node"}},
-		{"recover --on-node", own("look: %s", cli.SeeStatus), []string{"look: kubectl etcd status --on-node"}},
+		{"status --on-node", own("on node1: %s", rerun.Elsewhere{Command: hint.SeeStatus}), []string{"on node1: kubectl etcd status --on-node"}},
+		{"recover --on-node", own("look: %s", hint.SeeStatus), []string{"look: kubectl etcd status --on-node"}},
 	} {
 		s, c := begun(t, test.typed)
 		hints := s.Explain(test.err, c.CommandPath()).Hints

@@ -8,6 +8,7 @@ import (
 	"go/types"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -202,7 +203,7 @@ func goFiles(t *testing.T) (files []string) {
 	return files
 }
 
-// errorsNew are the exported variables of a file that errors.New or fmt.Errorf makes.
+// errorsNew are the exported variables of a file that errors.New, fmt.Errorf or package hint makes.
 func errorsNew(file *ast.File) (names []string) {
 	for _, declaration := range file.Decls {
 		group, ok := declaration.(*ast.GenDecl)
@@ -215,7 +216,7 @@ func errorsNew(file *ast.File) (names []string) {
 				continue
 			}
 			if call, ok := value.Values[0].(*ast.CallExpr); ok {
-				if f := types.ExprString(call.Fun); f == "errors.New" || f == "fmt.Errorf" {
+				if slices.Contains([]string{"errors.New", "fmt.Errorf", "hint.New", "hint.Wrap"}, types.ExprString(call.Fun)) {
 					names = append(names, value.Names[0].Name)
 				}
 			}

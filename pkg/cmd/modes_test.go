@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/sweep"
@@ -455,7 +456,7 @@ func TestCorrectedLinesFitTheirMode(t *testing.T) {
 		line  rerun.Line
 		want  string
 	}{
-		{"status -n a --relay-image i --timeout 9s", cli.OnANode, "status --timeout 9s --on-node"},
+		{"status -n a --relay-image i --timeout 9s", hint.OnANode, "status --timeout 9s --on-node"},
 		{"undelete -n a --context c", rerun.Add("--on-node"), "undelete --context c --namespace a --on-node"},
 		{"recover --helper-image i --context c", rerun.Set("--ssh", rerun.Login), "recover --context c --ssh " + rerun.Login.String()},
 		{"at 1h --relay -- ls --relay", rerun.Set("--archive", rerun.Location), "at 1h --archive LOCATION -- ls --relay"},

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/commandtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -54,16 +55,16 @@ var printed = map[string]func(t *testing.T, value string) []string{
 			Kubectl: command.Join([]string{"kubectl", "--context", value}), Status: command.Join([]string{"kubectl", "etcd", "status", "--context", value}),
 		}))
 	},
-	"a snapshot to restore": func(_ *testing.T, value string) []string { return []string{cli.RestoreCommand(value).String()} },
+	"a snapshot to restore": func(_ *testing.T, value string) []string { return []string{hint.Restore(value).String()} },
 	"a right": func(_ *testing.T, value string) []string {
-		return []string{cli.CanI(connect.Right{Namespace: value, Verb: "get", Resource: "secrets", Name: value})}
+		return []string{connect.Right{Namespace: value, Verb: "get", Resource: "secrets", Name: value}.CanI()}
 	},
 	"several clusters": func(_ *testing.T, value string) []string {
-		return after("choose one: ", cli.ConnectRules.Hints(cli.Failure{Err: &connect.SeveralError{Clusters: []string{value, "b"}}})[0].String())
+		return after("choose one: ", hint.Failure{Err: &connect.SeveralError{Clusters: []string{value, "b"}}}.Ways(hint.Own, hint.File)[0].String())
 	},
 	"the flags that were given": func(_ *testing.T, value string) []string {
 		flags := command.Flags{Cluster: []string{"--context", value}, Archive: []string{"--archive", value}}
-		return []string{cli.SeeStatus.With(flags), cli.SeeBackups.With(flags)}
+		return []string{hint.SeeStatus.With(flags), hint.SeeBackups.With(flags)}
 	},
 	"an etcd outside of Kubernetes": func(t *testing.T, value string) []string {
 		server := &corev1.Pod{}

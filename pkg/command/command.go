@@ -51,7 +51,10 @@ type Flags struct {
 }
 
 // With returns the command line with the flags that c needs, quoted for a shell.
-func (c Command) With(flags Flags) string {
+func (c Command) With(flags Flags) string { return Join(c.Argv(flags)) }
+
+// Argv returns the words of that line.
+func (c Command) Argv(flags Flags) []string {
 	argv := append([]string{"kubectl", "etcd"}, c.Args...)
 	if c.Needs&Cluster != 0 {
 		argv = append(argv, flags.Cluster...)
@@ -68,7 +71,7 @@ func (c Command) With(flags Flags) string {
 	if flags.Trim != nil {
 		argv = flags.Trim(argv)
 	}
-	return Join(argv)
+	return argv
 }
 
 // toFindArchive replaces the placeholder for the archive with the flags that lead to the agent, if the kubeconfig is
@@ -99,13 +102,13 @@ func only(flags []string, names ...string) (kept []string) {
 
 func (c Command) String() string { return c.With(Flags{}) }
 
-// printable is a Command, or a corrected command line.
-type printable interface {
+// A Runnable is a Command, or a corrected command line.
+type Runnable interface {
 	fmt.Stringer
-	With(Flags) string
+	Argv(Flags) []string
 }
 
-// Text is a message, or a part of one, that may contain commands.
+// Text is a message, or a part of one, that may contain commands. If it has several steps, "; " separates them.
 type Text struct {
 	format string
 	values []any
@@ -136,16 +139,21 @@ func (t Text) mark(mark func(value fmt.Stringer, line string) string) string {
 	values := slices.Clone(t.values)
 	for i, value := range values {
 		switch value := value.(type) {
-		case printable:
-			values[i] = mark(value, value.With(t.flags))
+		case Runnable:
+			values[i] = mark(value, Join(value.Argv(t.flags)))
 		case Text:
-			if value.flags.Cluster == nil && value.flags.Archive == nil { // don't overwrite its own flags
-				value = value.With(t.flags)
-			}
-			values[i] = value.mark(mark)
+			values[i] = t.nested(value).mark(mark)
 		}
 	}
 	return fmt.Sprintf(t.format, values...)
+}
+
+// nested returns a text inside t with the flags of t, unless it has its own.
+func (t Text) nested(inner Text) Text {
+	if inner.flags.Cluster == nil && inner.flags.Archive == nil {
+		return inner.With(t.flags)
+	}
+	return inner
 }
 
 // Commands returns each command in t with its line, in the order in which [Text.Mark] passes them.

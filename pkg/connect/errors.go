@@ -1,31 +1,41 @@
 package connect
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
 // Errors that a user can do something about.
 var (
 	// ErrSearch means that the API server answered, but the search for etcd failed.
-	ErrSearch = errors.New("look for etcd")
+	ErrSearch = hint.New("look for etcd", hint.Outcome.Choose(waysAfterSearch))
 	// ErrNeedsCertificate means that etcd asks for a client certificate, and none was given or found.
-	ErrNeedsCertificate = errors.New("needs a client certificate, and none was given")
+	ErrNeedsCertificate = hint.New("needs a client certificate, and none was given",
+		hint.Connection.Say("use the certificate of a control plane node (with --relay instead of --helper, its key stays there): %s", hint.UseHelper).
+			And("or allow that, and all else that this command would ask for: %s", rerun.Add("--yes")).
+			And("or use your own certificate files: %s", hint.UseOwnFiles))
 	// ErrNodeCertificates means that each client certificate on the node is missing, damaged or expired.
-	ErrNodeCertificates = errors.New("none of this node's client certificates can be used")
+	ErrNodeCertificates = hint.New("none of this node's client certificates can be used", hint.Cluster.Choose(waysWithoutNodeCertificates))
 	// ErrNeedsRoot means that this user may not read the node's disk.
-	ErrNeedsRoot = errors.New("only root may read this node's disk")
+	ErrNeedsRoot = hint.New("only root may read this node's disk",
+		hint.Connection.Say("become root, for example with sudo -i; then run this again: %s", rerun.Same()))
 	// ErrNodeFiles means that relay and helper don't know which certificate files the nodes have.
-	ErrNodeFiles = errors.New("no client certificate is known on the nodes")
+	ErrNodeFiles = hint.New("no client certificate is known on the nodes",
+		hint.Cluster.Say("use your own certificate files: %s", hint.UseOwnFiles))
 	// ErrNeedsPods means that the relays for an etcd without pods were not allowed.
-	ErrNeedsPods = errors.New("runs outside pods, so reaching it needs your permission to start temporary pods")
+	ErrNeedsPods = hint.New("runs outside pods, so reaching it needs your permission to start temporary pods",
+		hint.Connection.Say("allow them: %s", rerun.Add("--relay").Without("--cacert", "--cert", "--key", "--cert-secret")).
+			And("or allow them, and all else that this command would ask for: %s", rerun.Add("--yes")).
+			And("%s", orOnANode))
 	// ErrPodless comes with another error of such a relay: no other way through Kubernetes is left.
-	ErrPodless = errors.New("etcd runs outside pods")
+	ErrPodless = hint.New("etcd runs outside pods", hint.Connection.Choose(waysWithoutRelays))
 	// ErrHelperImage means that there is no image to read a node's files with, or that it did not start.
-	ErrHelperImage = errors.New("read a node's certificate through a pod")
+	ErrHelperImage = hint.New("read a node's certificate through a pod",
+		hint.Cluster.Say("choose an image that contains cat, such as busybox: %s", rerun.Set("--helper-image", rerun.Image)))
 )
 
 // SeveralError means that there are several clusters where one is needed.

@@ -7,10 +7,14 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 )
 
 // ErrSilent means that a command on a node was given up. It may have done its work.
-var ErrSilent = errors.New("the node has not answered")
+var ErrSilent = hint.New("the node has not answered",
+	hint.Plain.Say("check the node's load and the connection to it, then run this again: %s", rerun.Same()))
 
 // UnlessSilent runs a command, and gives it up with ErrSilent when no data has moved for limit. stdin may be nil. Heartbeats
 // are not enough: an API server can go on answering them, and never report that the command has ended.

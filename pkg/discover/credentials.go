@@ -12,10 +12,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 // ErrNoCredentials means that no Secret contains a client certificate for the cluster.
-var ErrNoCredentials = errors.New("no client certificate in a Secret")
+var ErrNoCredentials = hint.New("no client certificate in a Secret", hint.Plain.Say("use certificate files instead: %s", hint.UseOwnFiles))
 
 // Secret is a client certificate from a Secret, as PEM. If it is printed, logged or encoded, only the
 // source appears, never the private key.

@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 // Options say where to look.
@@ -275,3 +276,6 @@ func listingNotes(listings []listing, clusters []Cluster, options Options) []str
 	slices.Sort(notes)
 	return slices.Compact(notes)
 }
+
+// Hint implements [hint.Error].
+func (e *NotFoundError) Hint() hint.Hint { return hint.Cluster.Say("%s", e.Instead) }

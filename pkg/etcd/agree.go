@@ -8,10 +8,13 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 // ErrOutvoted means that a member has other data than most others.
-var ErrOutvoted = errors.New("it has other data than the majority")
+var ErrOutvoted = hint.New("it has other data than the majority",
+	hint.Plain.Say("see which member differs (with --endpoints, add --all-members): %s", hint.SeeStatus))
 
 // Agreement says whether a member's data fits that of the others. This file finds lost and additional writes, by revisions.
 // Members with equal revisions may still differ, which package pkg/etcd/hashes finds.

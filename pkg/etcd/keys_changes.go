@@ -8,11 +8,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 // ErrSilent means that several watches of a running etcd brought neither the missing changes nor their end.
-var ErrSilent = errors.New("etcd does not finish sending its history")
+var ErrSilent = hint.New("etcd does not finish sending its history",
+	hint.Plain.Say("a snapshot keeps what etcd is about to forget, and --from-file reads it; take one now: %s", command.New(command.Cluster, "backup")))
 
 // A watch of the past ends when etcd reports progress, which it does on request. etcd 3.5.8 to 3.5.12 postpone a
 // request that arrives before the watch has caught up until its next event, and ignore all further requests

@@ -1,14 +1,15 @@
 package etcd
 
 import (
-	"errors"
 	"fmt"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 // This part of the package has the errors for members that are not one cluster.
 
 // ErrApart means that the members are not one cluster.
-var ErrApart = errors.New("the members belong to different clusters")
+var ErrApart = hint.New("the members belong to different clusters", hint.Plain.Say("name the one to take: %s", hint.FromMember))
 
 // TwinsError means that the etcds of two nodes have the same member ID. Each was restored by itself with etcdutl's
 // defaults, so they are separate clusters, although they have the same cluster ID.

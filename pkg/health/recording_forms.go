@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -78,6 +79,17 @@ func (e *plainError) KubeletCutOff() bool { return e.CutOff }
 
 func (e *plainError) Is(target error) bool {
 	return slices.ContainsFunc(e.Causes, func(name string) bool { return errors.Is(causes[name], target) })
+}
+
+// Hint implements [hint.Error].
+func (e *plainError) Hint() hint.Hint {
+	return hint.Login.Choose(func(f hint.Failure) []command.Text {
+		f.Err = nil
+		for _, name := range e.Causes {
+			f.Err = errors.Join(f.Err, causes[name])
+		}
+		return f.OfMembers()
+	})
 }
 
 func errorToPlain(err error) plainError {

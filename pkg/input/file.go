@@ -2,18 +2,19 @@ package input
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"io/fs"
 	"os"
 	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 // maxFile is several times the size of all public root certificates together.
 const maxFile = 4 << 20
 
 // ErrTooLarge means that a file is too large to be a key, a certificate or a configuration.
-var ErrTooLarge = errors.New("it is larger than 4 MiB, which no key, certificate or configuration is")
+var ErrTooLarge = hint.New("it is larger than 4 MiB, which no key, certificate or configuration is", wrongFile)
 
 // Read returns the bytes of a small file or a pipe. Its errors are of type [*fs.PathError].
 func Read(path string) ([]byte, error) {
@@ -57,3 +58,5 @@ func List(text, separator string) (parts []string) {
 	}
 	return parts
 }
+
+var wrongFile = hint.Input.Say("check that you named the right file")

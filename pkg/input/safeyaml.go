@@ -2,10 +2,11 @@ package input
 
 import (
 	"bytes"
-	"errors"
 
 	tree "go.yaml.in/yaml/v3"
 	"sigs.k8s.io/yaml"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 // This part of the package reads YAML as Kubernetes does, but limits what its aliases expand to. The parser limits only their number,
@@ -15,7 +16,7 @@ import (
 const maxRepeated = 4 << 20
 
 // ErrAliases means that a document's aliases expand to too much.
-var ErrAliases = errors.New("its YAML aliases expand to more than 4 MiB")
+var ErrAliases = hint.New("its YAML aliases expand to more than 4 MiB", wrongFile)
 
 // UnmarshalYAML is [yaml.Unmarshal] after [CheckYAML].
 func UnmarshalYAML(text []byte, into any) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
@@ -26,11 +27,14 @@ import (
 
 var (
 	// ErrUnready means that the cluster is not in the state that a step needs.
-	ErrUnready = errors.New("can't continue")
+	ErrUnready = hint.New("can't continue", hint.Plain.Say("find the cause: %s", command.New(command.Cluster, "health")))
 	// ErrFull means that a database is too near its quota for NOSPACE to be disarmed.
-	ErrFull = errors.New("the alarm NOSPACE stays, because a database is too full")
+	ErrFull = hint.New("the alarm NOSPACE stays, because a database is too full",
+		hint.Plain.Say("see what fills it, and how to fix that: %s", hint.SeeStatus))
 	// ErrNoClock means that no value in the key space shows when a revision was written.
-	ErrNoClock = errors.New("can't tell which revision was current at that time")
+	ErrNoClock = hint.New("can't tell which revision was current at that time",
+		hint.Plain.Say("choose a revision yourself, for example the current one minus 10000: %s; the current revision is in: %s",
+			rerun.Set("--until", rerun.Revision).Without("--keep"), hint.SeeRevision))
 	// errChanged means that the cluster is healthy but differs from the plan.
 	errChanged = fmt.Errorf("%w", ErrUnready)
 )
@@ -255,6 +259,11 @@ type StoppedError struct {
 
 func (e *StoppedError) Error() string { return e.Err.Error() }
 func (e *StoppedError) Unwrap() error { return e.Err }
+
+// Hint implements [hint.Error].
+func (e *StoppedError) Hint() hint.Hint {
+	return hint.Cluster.Say("%s", e.Next).If(func(hint.Failure) bool { return !e.Next.IsZero() })
+}
 
 func withNext(err error, next command.Text) error { return &StoppedError{err, next} }
 

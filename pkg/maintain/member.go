@@ -2,23 +2,23 @@ package maintain
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // ErrNoMember means that a name or ID matches no member, or more than one.
-var ErrNoMember = errors.New("member not found")
+var ErrNoMember = hint.New("member not found", hint.Plain.Say("use a name from this list: %s", hint.SeeMembers))
 
 // Causes that come with ErrNoMember.
 var (
 	// ErrSameName means that several members have the name.
-	ErrSameName = errors.New("use an ID")
+	ErrSameName = hint.New("use an ID", hint.Cause.Say("see which ID is the right one, and write it instead of the name: %s", hint.SeeMembers))
 	// ErrNoList means that no member has sent the list of members.
-	ErrNoList = errors.New("the member list is unknown")
+	ErrNoList = hint.New("the member list is unknown", hint.Cause.Say("see which members are down: %s", hint.SeeStatus))
 )
 
 // Shape is the number of members, and how many of them may fail.

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
@@ -34,9 +36,12 @@ const answerLimit = 3 * time.Minute
 
 var (
 	// ErrBuild means that the program is built for another system or processor than the node's.
-	ErrBuild = errors.New("the node needs another build of kubectl-etcd")
+	ErrBuild = hint.New("the node needs another build of kubectl-etcd",
+		hint.Plain.Say("build this version for the nodes, with GOOS=linux, CGO_ENABLED=0 and their GOARCH (amd64 or arm64) in the environment, "+
+			"and pass that file: %s", rerun.Set("--program", rerun.File)))
 	// ErrDynamic means that the program needs the system's C library, which etcd's image doesn't have.
-	ErrDynamic = errors.New("this build of kubectl-etcd needs the C library, which pods and some nodes lack")
+	ErrDynamic = hint.New("this build of kubectl-etcd needs the C library, which pods and some nodes lack",
+		hint.Plain.Say("build it again with CGO_ENABLED=0 in the environment, and pass that file: %s", rerun.Set("--program", rerun.File)))
 )
 
 // Binary is one version of kubectl-etcd, with a build for each processor. It is safe for concurrent use.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -223,7 +225,8 @@ func before(c *store.Contents, revision int64) *store.Contents {
 }
 
 // ErrTooMany means that the versions of a key in one segment are larger than maxVersions.
-var ErrTooMany = errors.New("the versions of this object are too large to keep in memory")
+var ErrTooMany = hint.New("the versions of this object are too large to keep in memory",
+	hint.Plain.Say("look at a single moment instead, such as one hour ago: %s", command.New(command.Archive, "at", "1h")))
 
 // maxVersions is in bytes. A forged segment may unpack to any size.
 const maxVersions = 128 << 20

@@ -12,6 +12,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
@@ -20,7 +21,8 @@ import (
 const CompactionInterval = 5 * time.Minute
 
 // ErrNoClock means that there is no Lease to find the time of a revision with.
-var ErrNoClock = errors.New("there is no Kubernetes Lease that shows the time")
+var ErrNoClock = hint.New("there is no Kubernetes Lease that shows the time",
+	hint.Plain.Say("replace the time with a revision number, below the current one; this shows the current one: %s", hint.SeeRevision))
 
 // Clock converts between times and revisions. etcd stores no times, but Kubernetes writes the time into the Leases that
 // it renews. Those of the leading controllers are renewed every two seconds.

@@ -18,15 +18,17 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
 var (
 	// ErrForgotten means that the revision was compacted.
-	ErrForgotten = errors.New("etcd no longer remembers that revision")
+	ErrForgotten = hint.New("etcd no longer remembers that revision",
+		hint.Plain.Say("look for an older state in your backups: %s", hint.SeeBackups))
 	// ErrNotDeleted means that the source has no deletion of the object.
-	ErrNotDeleted = errors.New("no deletion found")
+	ErrNotDeleted = hint.New("no deletion found", hint.Plain.Say("look for an older state in your backups: %s", hint.SeeBackups))
 )
 
 // KeyValue is a key as it was at a revision.

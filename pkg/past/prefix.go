@@ -2,17 +2,19 @@ package past
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path"
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
 // ErrNoPrefix means that no Kubernetes objects were found in this etcd.
-var ErrNoPrefix = errors.New("no Kubernetes objects found in this etcd")
+var ErrNoPrefix = hint.New("no Kubernetes objects found in this etcd",
+	hint.Plain.Say("choose the etcd of your control plane, or name its key prefix: %s", rerun.Set("--etcd-prefix", rerun.Prefix)))
 
 // usualPrefix is the default of the API server's --etcd-prefix. OpenShift has "/kubernetes.io/".
 const usualPrefix = "/registry/"
@@ -208,4 +210,9 @@ func (p *prefixSearch) addBetween(ctx context.Context, dir, from, end string) er
 		more = keys == span.Limit
 	}
 	return nil
+}
+
+// Hint implements [hint.Error].
+func (*SeveralPrefixesError) Hint() hint.Hint {
+	return hint.Plain.Say("use that cluster's kubeconfig, or name its key prefix: %s", rerun.Set("--etcd-prefix", rerun.Prefix))
 }

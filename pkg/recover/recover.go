@@ -14,6 +14,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
@@ -25,35 +27,49 @@ const DefaultPort = 2378
 
 var (
 	// ErrOther is returned when two nodes were started with different snapshots.
-	ErrOther = errors.New("another recovery is under way")
+	ErrOther = hint.New("another recovery is under way",
+		hint.Plain.Say("see what this node takes part in: %s; to end that: %s", command.New(command.Nothing, "recover", "status", "--on-node"),
+			command.New(command.Nothing, "recover", "undo", "--on-node")))
 	// ErrQuorum is returned when a survivor's data was asked for, but etcd is working.
-	ErrQuorum = errors.New("etcd has a quorum: there is nothing to recover from")
+	ErrQuorum = hint.New("etcd has a quorum: there is nothing to recover from",
+		hint.Plain.Say("to go back to an earlier state, name a backup: %s", command.New(command.Nothing, "recover", "--on-node", "FILE")))
 	// ErrOnlyMember is ErrQuorum on a node whose etcd knows no other member.
-	ErrOnlyMember = fmt.Errorf("%w; this node is its only member", ErrQuorum)
+	ErrOnlyMember = hint.Wrap(fmt.Errorf("%w; this node is its only member", ErrQuorum),
+		hint.Cause.Say("to rebuild the other nodes from this one, name all of them, on your own machine: %s",
+			rerun.Set("--ssh", rerun.Login).Without("--on-node", "--from-this-node")))
 	// ErrPartial is returned for the snapshot of an additional etcd, such as the one for Events.
-	ErrPartial = errors.New("this backup has no namespaces, so it is not from the main etcd")
+	ErrPartial = hint.New("this backup has no namespaces, so it is not from the main etcd",
+		hint.Plain.Say("use a backup of the main etcd; to restore the one for Events: %s",
+			command.New(command.Nothing, "restore", "FILE", "--live", "--etcd", "events")))
 	// ErrRefused is returned when a node can't take part. It wraps the reason, and nothing was stopped.
 	ErrRefused = nodecheck.ErrRefused
 	// ErrReturned is returned when the nodes have gone back to the old data.
-	ErrReturned = errors.New("the recovery was given up; the old data is back")
+	ErrReturned = hint.New("the recovery was given up; the old data is back",
+		hint.Refusal.Say("Kubernetes has its old data. See how far this node came: %s", command.New(command.Nothing, "recover", "status", "--on-node")))
 	// ErrNoOldData is returned when there is no recovery that could be undone.
-	ErrNoOldData = errors.New("there is nothing to undo: no node has usable data from before a recovery")
+	ErrNoOldData = hint.New("there is nothing to undo: no node has usable data from before a recovery",
+		hint.Plain.Say("restore a backup instead: %s", command.New(command.Nothing, "recover", "FILE")))
 	// ErrUndone is returned for an undo of a recovery that has undone itself. It would restore the data that failed.
-	ErrUndone = errors.New("the last recovery was given up, so it is already undone")
+	ErrUndone = hint.New("the last recovery was given up, so it is already undone",
+		hint.Plain.Say("nothing to do; see whether etcd works: %s", hint.SeeStatus))
 	// ErrLate is returned when a recovery can't be abandoned because the other nodes have already moved on.
-	ErrLate = errors.New("it was too late to give up: the recovery is finished")
+	ErrLate = hint.New("it was too late to give up: the recovery is finished",
+		hint.Plain.Say("to go back to the old data now, run this on every control plane node: %s", command.New(command.Nothing, "recover", "undo", "--on-node")))
 )
 
 // Causes of ErrRefused and ErrReturned that have a remedy of their own.
 var (
 	// ErrAlone is ErrRefused because no other node has reached this one.
-	ErrAlone = fmt.Errorf("%w: no other node has connected", ErrRefused)
+	ErrAlone = hint.Wrap(fmt.Errorf("%w: no other node has connected", ErrRefused),
+		hint.Cause.Say("open that port between the control plane nodes, then run this again: %s", rerun.Same()))
 	// ErrNotAllBack is ErrRefused for an undo in which a node took no part.
-	ErrNotAllBack = fmt.Errorf("%w: not all nodes could go back, so the restored data is still in place", ErrRefused)
+	ErrNotAllBack = hint.Wrap(fmt.Errorf("%w: not all nodes could go back, so the restored data is still in place", ErrRefused),
+		hint.Cause.Say("start all control plane nodes, then run this again: %s", rerun.Same()))
 	// ErrKubelet comes with ErrRefused if a node's control plane does not stop.
-	ErrKubelet = errors.New("start its kubelet")
+	ErrKubelet = hint.New("start its kubelet", hint.Cause.Say("on that node: systemctl start kubelet; then run this again: %s", rerun.Same()))
 	// ErrNotReady is ErrReturned because [Options.GiveUpAfter] passed before anything was stopped.
-	ErrNotReady = fmt.Errorf("%w: not all nodes were ready", ErrReturned)
+	ErrNotReady = hint.Wrap(fmt.Errorf("%w: not all nodes were ready", ErrReturned),
+		hint.Cause.Say("check that all nodes run, then allow more time: %s", rerun.Set("--give-up-after", rerun.Duration)))
 )
 
 // Options are one node's inputs to a recovery.

@@ -2,24 +2,29 @@ package recover
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
 var (
 	// ErrNoData means that there is no quorum, and no node has data to start from.
-	ErrNoData = errors.New("no node has usable data of etcd")
+	ErrNoData = hint.New("no node has usable data of etcd", hint.Plain.Say("name a backup: %s", rerun.Set("--from-file", rerun.File)))
 	// ErrCorrupt means that the members have different data, so the newest is not known to be right.
-	ErrCorrupt = errors.New("etcd has the alarm CORRUPT, so it is not known which node has the right data")
+	ErrCorrupt = hint.New("etcd has the alarm CORRUPT, so it is not known which node has the right data",
+		hint.Plain.Say("find the member that differs, as root on a control plane node: %s", command.New(command.Nothing, "health", "--deep", "--on-node")))
 	// ErrNodes means that the nodes are not those of one cluster.
-	ErrNodes = errors.New("these nodes can't be recovered together")
+	ErrNodes = hint.New("these nodes can't be recovered together",
+		hint.Plain.Say("name each running control plane node once: %s", rerun.Set("--ssh", rerun.Login).Without("--lost")))
 	// ErrNotLost comes with ErrNodes if a node that is named as lost answers.
-	ErrNotLost = errors.New("named as lost, but is not switched off")
+	ErrNotLost = hint.New("named as lost, but is not switched off",
+		hint.Cause.Say("to keep that node, run this: %s; to give it up, switch it off first", rerun.Without("--lost")))
 )
 
 // MissingError means that some members were neither reached nor declared lost.

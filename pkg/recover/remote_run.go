@@ -12,12 +12,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
 // ErrUnknown means that the jobs were started, and it is not known how they end.
-var ErrUnknown = errors.New("the recovery may still be running on the nodes")
+var ErrUnknown = hint.New("the recovery may still be running on the nodes",
+	hint.Outcome.Say("make sure that all nodes run, then go on with it: %s", rerun.Same()))
 
 var errLeftBehind = errors.New("another node has finished without it")
 

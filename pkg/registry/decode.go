@@ -2,7 +2,6 @@ package registry
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,10 +15,15 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/kubernetes/scheme"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 )
 
 // ErrEncrypted is returned for a value that the API server encrypted.
-var ErrEncrypted = errors.New("the value is encrypted")
+var ErrEncrypted = hint.New("the value is encrypted",
+	hint.Plain.Say("copy the API server's encryption configuration from a control plane node to this machine, and pass it: %s",
+		rerun.Set("--encryption-config", rerun.File)))
 
 var stored = protobuf.NewSerializer(scheme.Scheme, scheme.Scheme)
 

@@ -13,14 +13,18 @@ import (
 
 	"golang.org/x/crypto/nacl/secretbox"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // ErrNoKeys means that a file is not an EncryptionConfiguration, or has no usable keys.
-var ErrNoKeys = errors.New("no usable encryption keys")
+var ErrNoKeys = hint.New("no usable encryption keys",
+	hint.Plain.Say("copy the file from a control plane node again, and pass the copy: %s", rerun.Set("--encryption-config", rerun.File)))
 
 // ErrKMS is ErrNoKeys for a file that names only KMS plugins.
-var ErrKMS = fmt.Errorf("%w: the keys are in a KMS plugin, not in this file", ErrNoKeys)
+var ErrKMS = hint.Wrap(fmt.Errorf("%w: the keys are in a KMS plugin, not in this file", ErrNoKeys),
+	hint.Cause.Say("only the API server can decrypt these objects; run this without the file: %s", rerun.Without("--encryption-config")))
 
 // Keys has the keys with which API servers encrypt values, indexed by the prefix of the encrypted value, for example
 // "k8s:enc:aescbc:v1:key1". Different resources can have different keys with the same name.

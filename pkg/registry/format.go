@@ -2,18 +2,22 @@ package registry
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 
 	"k8s.io/client-go/kubernetes/scheme"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 // [Decode], [Metadata] and [Check] return one of these errors, or [ErrEncrypted].
 var (
 	// ErrUnknownFormat is for a value that may be intact, such as one that a newer Kubernetes wrote. Never advise deleting it.
-	ErrUnknownFormat = errors.New("the value has a format that this program doesn't know")
+	ErrUnknownFormat = hint.New("the value has a format that this program doesn't know",
+		hint.Plain.Say("update this program, and delete nothing: a newer Kubernetes may have written the value"))
 	// ErrDamaged is for a value that begins in a known format, and breaks its rules.
-	ErrDamaged = errors.New("the value is damaged")
+	ErrDamaged = hint.New("the value is damaged",
+		hint.Plain.Say("choose an earlier moment; see whether etcd has damaged values now: %s", command.New(command.Cluster, "health", "--deep")))
 )
 
 // encoding is how an object is serialized.

@@ -10,18 +10,25 @@
 // temporary pod of any image that has cat.
 package relay
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+)
 
 var (
 	// ErrForeign means that another relay answered, or that the relay was started for another
 	// caller.
-	ErrForeign = errors.New("another pod answered instead of the relay")
+	ErrForeign = hint.New("another pod answered instead of the relay",
+		hint.Plain.Say("nothing was sent to that pod; use --helper instead of --relay: %s", hint.UseHelper))
 	// ErrTarget means that the relay may not connect to that address.
 	ErrTarget = errors.New("not a target of this relay")
 	// ErrMember means that the relay works, but can't connect to the member.
-	ErrMember = errors.New("the relay can't reach the member")
+	ErrMember = hint.New("the relay can't reach the member",
+		hint.Plain.Say("check whether etcd's pod runs: kubectl get pods -A -o wide | grep etcd; if it does, try without the relay: %s", hint.UseHelper))
 	// ErrNotStarted means that the pod did not start.
-	ErrNotStarted = errors.New("the relay did not start")
+	ErrNotStarted = hint.New("the relay did not start",
+		hint.Plain.Say("see what failed: kubectl get events -n kube-system --field-selector type=Warning; or use --helper instead of --relay: %s", hint.UseHelper))
 	// ErrClosed means that the relay was used after Close.
 	ErrClosed = errors.New("the relay is closed")
 )

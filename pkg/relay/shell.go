@@ -11,6 +11,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 )
 
 // ShellName is the beginning of the name of a Shell's pod.
@@ -31,6 +34,12 @@ type noShellError struct{}
 func (noShellError) Error() string { return "the temporary pod did not start" }
 
 func (noShellError) Unwrap() error { return ErrNotStarted }
+
+// Hint implements [hint.Error].
+func (noShellError) Hint() hint.Hint {
+	return hint.Plain.Say("see what failed: kubectl get events -n kube-system --field-selector type=Warning; if it is the image, choose another: %s",
+		rerun.Set("--helper-image", rerun.Image))
+}
 
 // Shell runs scripts as root on a node, through a privileged pod. It starts a pod when it needs one, and another one if
 // that is gone, as it may be after a restore. It is safe for concurrent use.

@@ -13,17 +13,19 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 var (
 	// ErrGap means that revisions between the captured ones are missing.
-	ErrGap = errors.New("revisions are missing")
+	ErrGap = hint.New("revisions are missing", hint.DamagedArchive)
 	// ErrFork means that the changes belong to a different history from the base's.
-	ErrFork = errors.New("the changes don't belong to the full backup")
+	ErrFork = hint.New("the changes don't belong to the full backup", hint.DamagedArchive)
 	// ErrNotCaptured means that neither the base nor the changes contain the revision.
-	ErrNotCaptured = errors.New("that state is not in the backup")
+	ErrNotCaptured = hint.New("that state is not in the backup",
+		hint.Plain.Say("choose a time from this list: %s; or restore another snapshot file: %s", hint.SeeBackups, hint.SeeSnapshots))
 )
 
 // Changes returns the records of one timeline in order, and then io.EOF. The first ones may be

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
@@ -27,7 +28,7 @@ type Proof struct {
 const noHashes = "none had been stored when this revision was backed up"
 
 // ErrHash means that a snapshot's hash differs from that of its source.
-var ErrHash = errors.New("the restored data differs from the original")
+var ErrHash = hint.New("the restored data differs from the original", hint.DamagedArchive)
 
 // Prove compares a snapshot with the hashes that members of its source reported, from the latest back to the first that
 // can be compared. It returns ErrHash if that hash differs.

@@ -12,21 +12,27 @@
 package restore
 
 import (
-	"errors"
 	"fmt"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 )
 
 var (
 	// ErrExists means that a target already exists.
-	ErrExists = errors.New("already exists")
+	ErrExists = hint.New("already exists", hint.Plain.Say("nothing was changed; choose a new folder: %s", otherDir))
 	// ErrMembers means that the members of the new cluster are unknown or contradict each other.
-	ErrMembers = errors.New("the members of the new cluster are not clear")
+	ErrMembers = hint.New("the members of the new cluster are not clear",
+		hint.Plain.Say("name all members of the new cluster: %s", rerun.Set("--initial-cluster", rerun.Members)))
 	// ErrNoMember is ErrMembers if the user has to choose one.
-	ErrNoMember = fmt.Errorf("%w: choose one", ErrMembers)
+	ErrNoMember = hint.Wrap(fmt.Errorf("%w: choose one", ErrMembers),
+		hint.Plain.Say("say which member to restore: %s", rerun.Set("--member", rerun.Member)))
 	// ErrNoSpace means that a file system has less free space than the plan needs.
-	ErrNoSpace = errors.New("not enough disk space")
+	ErrNoSpace = hint.New("not enough disk space", hint.Plain.Say("nothing was written; choose a folder on a disk with more space: %s", otherDir))
 	// ErrNoScratchSpace is ErrNoSpace for the temporary files of a read from an archive.
-	ErrNoScratchSpace = fmt.Errorf("%w", ErrNoSpace)
+	ErrNoScratchSpace = hint.Wrap(fmt.Errorf("%w", ErrNoSpace),
+		hint.Plain.Say("put the temporary files on a disk with more space: %s", rerun.Set("--scratch-dir", rerun.Dir)))
 	// ErrAfterLatest comes with store.ErrNoBase for a time after the archive's newest state.
-	ErrAfterLatest = errors.New("nothing newer is in the archive")
+	ErrAfterLatest = hint.New("nothing newer is in the archive",
+		hint.Cause.Choose(orRevision("restore the newest state: %s", rerun.Add("--latest").Without("--at"))))
 )

@@ -13,17 +13,26 @@ import (
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 var (
 	// ErrRunning means that an etcd has the data directory open.
-	ErrRunning = errors.New("an etcd runs on this data directory")
+	ErrRunning = hint.New("an etcd runs on this data directory",
+		hint.Plain.Say("stop that etcd first; on a kubeadm node: mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/"))
 	// ErrNoLog means that the write-ahead log can't be read, or doesn't continue from the database.
-	ErrNoLog = errors.New("the write-ahead log of this data directory can't be used")
+	ErrNoLog = hint.New("the write-ahead log of this data directory can't be used",
+		hint.Plain.Say("if etcd ran with --wal-dir, name that folder: %s", rerun.Set("--from-wal-dir", rerun.Dir)).
+			And("or use the data directory of another member: %s", otherDataDir).
+			And("or give up the newest writes, and restore only its file member/snap/db: %s",
+				command.New(command.Nothing, "restore", "FILE", "--overrule", "no-checksum")))
 	// ErrDatabase comes with snapshot.ErrDamaged if it is the database of a data directory that is damaged.
-	ErrDatabase = errors.New("nothing could be saved from its database")
+	ErrDatabase = hint.New("nothing could be saved from its database",
+		hint.Cause.Say("use the data directory of another member: %s; or restore a backup", otherDataDir))
 )
 
 // Salvaged describes what Salvage found in a data directory.

@@ -15,9 +15,10 @@
 package segment
 
 import (
-	"errors"
 	"fmt"
 	"hash/crc32"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 // Version is the version of the format that this package writes, and the newest that it reads.
@@ -36,12 +37,12 @@ const (
 var (
 	// ErrDamaged means that these are not the bytes that a writer wrote. If they end too early,
 	// io.ErrUnexpectedEOF is wrapped too.
-	ErrDamaged = errors.New("segment is damaged")
+	ErrDamaged = hint.New("segment is damaged", hint.DamagedArchive)
 	// ErrVersion means that a newer version of this program wrote the segment.
-	ErrVersion = errors.New("segment is of a newer format")
+	ErrVersion = hint.New("segment is of a newer format", hint.Plain.Say("update this program: kubectl krew upgrade etcd"))
 	// ErrTooLarge means that a revision doesn't fit into a block, such as a delete of millions of
 	// keys at once. Only a new base can capture it.
-	ErrTooLarge = errors.New("revision is too large for a segment")
+	ErrTooLarge = hint.New("revision is too large for a segment", hint.Plain.Say("take a full backup: %s", hint.TakeBase))
 )
 
 func damaged(format string, args ...any) error {

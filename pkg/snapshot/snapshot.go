@@ -13,7 +13,6 @@ package snapshot
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -21,20 +20,27 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 var (
 	// ErrNotSnapshot means that the file is not an etcd snapshot.
-	ErrNotSnapshot = errors.New("not an etcd snapshot")
+	ErrNotSnapshot = hint.New("not an etcd snapshot",
+		hint.Plain.Say("use a snapshot file; this lists those in this folder, and restores nothing: %s", hint.SeeSnapshots))
 	// ErrGzip is ErrNotSnapshot for a file that is compressed with gzip.
-	ErrGzip = fmt.Errorf("%w: it is compressed with gzip: unpack it first", ErrNotSnapshot)
+	ErrGzip = hint.Wrap(fmt.Errorf("%w: it is compressed with gzip: unpack it first", ErrNotSnapshot),
+		hint.Cause.Say("unpack your file, then use unpacked.db instead: gunzip <FILE >unpacked.db"))
 	// ErrNoChecksum means that the file is an etcd database without the sha256 that every snapshot
 	// ends with, so it can't be verified. It wraps ErrNotSnapshot.
-	ErrNoChecksum = fmt.Errorf("%w: it has no sha256 at its end: the database was copied out of a data directory, where it may be half written, or the file lost its last bytes", ErrNotSnapshot)
+	ErrNoChecksum = hint.Wrap(fmt.Errorf("%w: it has no sha256 at its end: the database was copied out of a data directory, "+
+		"where it may be half written, or the file lost its last bytes", ErrNotSnapshot),
+		hint.Cause.Say("if you have its whole data directory, restore that, which has newer writes; or restore only this database: %s",
+			rerun.Overrule(rerun.NoChecksum)))
 	// ErrDamaged means that the file is an etcd snapshot, but truncated or changed.
-	ErrDamaged = errors.New("snapshot is damaged")
+	ErrDamaged = hint.New("snapshot is damaged", hint.Obstacle.Say("restore another snapshot; list those in this folder: %s", hint.SeeSnapshots))
 )
 
 func damaged(format string, args ...any) error {

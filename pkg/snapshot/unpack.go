@@ -16,6 +16,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/mikelolasagasti/xz"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 )
 
@@ -32,7 +33,8 @@ const (
 )
 
 // ErrTooLarge means that a file unpacks to more than any snapshot has.
-var ErrTooLarge = errors.New("it unpacks to more than 64 GiB, or to far more than its database")
+var ErrTooLarge = hint.New("it unpacks to more than 64 GiB, or to far more than its database",
+	hint.Cause.Say("check that you named the right file; if it is a snapshot, unpack it first"))
 
 // Unpacked has a snapshot, if its file has one. It is not verified.
 type Unpacked interface {

@@ -13,11 +13,14 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/armor"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // ErrEncrypted means that a file is encrypted with age, and none of Options.Identities opens it.
-var ErrEncrypted = errors.New("it is encrypted")
+var ErrEncrypted = hint.New("it is encrypted",
+	hint.Cause.Say("pass the private key file of the --recipient that it was written for: %s", rerun.Set("--identity", rerun.File)))
 
 var errPassphrase = fmt.Errorf("%w: it is encrypted with a passphrase: decrypt it first, with age -d", ErrNotSnapshot)
 

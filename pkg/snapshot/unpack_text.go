@@ -6,13 +6,19 @@ import (
 	"fmt"
 	"io"
 	"unicode/utf8"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 var (
 	// ErrLineEnds means that a binary file has a CR before each LF. That can be undone.
-	ErrLineEnds = errors.New("its line ends were changed to CRLF, as by a terminal (ssh -t, kubectl exec -t) or a transfer in text mode")
+	ErrLineEnds = hint.New("its line ends were changed to CRLF, as by a terminal (ssh -t, kubectl exec -t) or a transfer in text mode",
+		hint.Input.Say(`copy it again without a terminal, or undo the change and use repaired.db: perl -pe 's/\r\n/\n/' <FILE >repaired.db`))
 	// ErrRecoded means that a binary file was read as text, and saved in UTF-16 or UTF-8.
-	ErrRecoded = errors.New("it was saved as UTF-16 or UTF-8 text, as PowerShell's > and | do")
+	ErrRecoded = hint.New("it was saved as UTF-16 or UTF-8 text, as PowerShell's > and | do",
+		hint.Input.Say("that has lost data, so copy the original again with scp; or write a new snapshot straight to a file: %s",
+			command.New(command.Cluster, "backup")))
 )
 
 // ExplainPacking returns the error for data that has no usable snapshot, with the cause if it was treated as text.

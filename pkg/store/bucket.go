@@ -23,6 +23,8 @@ import (
 	"gocloud.dev/gcerrors"
 	"google.golang.org/api/googleapi"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 )
 
@@ -89,7 +91,8 @@ func openFolder(dir string, create bool, access Access) (*Bucket, error) {
 	}
 	switch info, err := os.Stat(dir); {
 	case errors.Is(err, os.ErrNotExist):
-		return nil, &os.PathError{Op: "folder", Path: dir, Err: ErrNotFound}
+		return nil, hint.Wrap(&os.PathError{Op: "folder", Path: dir, Err: ErrNotFound},
+			hint.Plain.Say("mount the disk or share with this folder, or correct the path: %s", rerun.Set("--archive", rerun.Dir)))
 	case err != nil:
 		return nil, fmt.Errorf("look at the archive's folder: %w", err)
 	case !info.IsDir():

@@ -15,42 +15,66 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"gocloud.dev/gcerrors"
 	"google.golang.org/api/googleapi"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 )
 
 // The causes of a store's errors. None of them says anything about the archive in the store.
 var (
 	// ErrUnreachable means that the connection failed, broke or stayed silent, in every attempt.
-	ErrUnreachable = errors.New("the store can't be reached")
+	ErrUnreachable = hint.New("the store can't be reached",
+		hint.Store.Say("check the store's address, the network and HTTPS_PROXY, then run this again: %s", rerun.Same()))
 	// ErrUnavailable means that the store answered every attempt with an error of its own, such as 503.
-	ErrUnavailable = errors.New("the store is failing or overloaded")
+	ErrUnavailable = hint.New("the store is failing or overloaded",
+		hint.Store.Say("check the store's status and logs, then run this again: %s", rerun.Same()))
 	// ErrNotStore means that the answer is not an object store's: it may come from a proxy or a web console.
-	ErrNotStore = errors.New("the server doesn't answer like an object store")
+	ErrNotStore = hint.New("the server doesn't answer like an object store",
+		hint.Store.Say("use the address of the store's API, not of its web console, and without the bucket in the endpoint; "+
+			"check HTTPS_PROXY and any proxy in front of the store"))
 	// ErrNoBucket means that the bucket doesn't exist, or that a folder has disappeared since it was opened.
-	ErrNoBucket = errors.New("the bucket doesn't exist")
+	ErrNoBucket = hint.New("the bucket doesn't exist",
+		hint.Store.Say("correct the bucket's name, or create the bucket first; if it is a share, mount it again").
+			And("%s", otherServerHint))
 	// ErrRegion means that the store wants another region.
-	ErrRegion = errors.New("the region is wrong")
+	ErrRegion = hint.New("the region is wrong",
+		hint.Store.Say("add the bucket's region to the location as ?region=REGION, or set AWS_REGION; an endpoint must be the one of that region"))
 	// ErrPathStyle means that the option use_path_style has the wrong value for this store.
-	ErrPathStyle = errors.New("the store needs another path style")
+	ErrPathStyle = hint.New("the store needs another path style",
+		hint.Store.Say("remove the option use_path_style from the location, or give it the other value"))
 	// ErrPlainHTTP means that the server answered a request for HTTPS without TLS.
-	ErrPlainHTTP = errors.New("the store doesn't use HTTPS")
+	ErrPlainHTTP = hint.New("the store doesn't use HTTPS",
+		hint.Store.Say("use the store's port for HTTPS; or, in a network that you trust, start its address with http://"))
 	// ErrUnknownCA means that no trusted CA has signed the store's certificate.
-	ErrUnknownCA = errors.New("the store's certificate is from an unknown authority")
+	ErrUnknownCA = hint.New("the store's certificate is from an unknown authority",
+		hint.Store.Say("pass the certificate of the CA that signed it: %s", rerun.Set("--store-ca", rerun.File)))
 	// ErrServerName means that the store's certificate is for other names.
-	ErrServerName = errors.New("the store's certificate is for another name")
+	ErrServerName = hint.New("the store's certificate is for another name",
+		hint.Store.Say("write one of the certificate's names as the host in the location or in AWS_ENDPOINT_URL"))
 	// ErrExpired means that the store's certificate has expired or is not valid yet.
-	ErrExpired = errors.New("the store's certificate is not valid at this time")
+	ErrExpired = hint.New("the store's certificate is not valid at this time",
+		hint.Store.Say("renew the store's certificate; if it has not expired, correct this machine's clock"))
 	// ErrCA means that Access.CA is unusable.
-	ErrCA = errors.New("the store's CA file contains no certificate in PEM format")
+	ErrCA = hint.New("the store's CA file contains no certificate in PEM format",
+		hint.Store.Say("pass a file that contains BEGIN CERTIFICATE: %s", rerun.Set("--store-ca", rerun.File)))
 	// ErrClock means that the store refuses the time in a request's signature.
-	ErrClock = errors.New("the clocks of this machine and the store differ too much")
+	ErrClock = hint.New("the clocks of this machine and the store differ too much",
+		hint.Store.Say("correct the clock of this machine or of the store; to see this machine's: date -u"))
 	// ErrDenied means that the keys lack a permission.
-	ErrDenied = errors.New("the store denies access")
+	ErrDenied = hint.New("the store denies access",
+		hint.Store.Say("allow these keys to list the bucket, and to read, write and delete its objects; in S3: s3:ListBucket, s3:GetObject, s3:PutObject, "+
+			"s3:DeleteObject, s3:AbortMultipartUpload"))
 	// ErrWrongKeys means that the store doesn't know the keys, or that they have expired.
-	ErrWrongKeys = errors.New("the store doesn't accept the keys")
+	ErrWrongKeys = hint.New("the store doesn't accept the keys",
+		hint.Store.Say("correct or renew the keys: %s", storeVariables).
+			And("%s", otherServerHint))
 	// ErrNoKeys means that no credentials were found.
-	ErrNoKeys = errors.New("no keys for the store were found")
+	ErrNoKeys = hint.New("no keys for the store were found", hint.Store.Say("set the store's keys in the environment: %s", storeVariables))
 	// ErrNoStaticKeys means that the credentials can't be passed on in environment variables.
-	ErrNoStaticKeys = errors.New("the store's login has no static keys")
+	ErrNoStaticKeys = hint.New("the store's login has no static keys",
+		hint.Store.Say("your own login can't be copied, so create a key for the backup: "+
+			"a service account's key file in GOOGLE_APPLICATION_CREDENTIALS for gs://, AZURE_STORAGE_KEY or AZURE_TENANT_ID, "+
+			"AZURE_CLIENT_ID and AZURE_CLIENT_SECRET for azblob://"))
 )
 
 // failure is an error in the store's own words, with its cause.

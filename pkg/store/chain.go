@@ -2,20 +2,20 @@ package store
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"sort"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
 var (
 	// ErrGap means that revisions between a base and the moment are missing in the archive.
-	ErrGap = errors.New("that time is missing in the archive")
+	ErrGap = hint.New("that time is missing in the archive", hint.Obstacle.Say("choose a time from this list: %s", hint.SeeBackups).ThenRestore())
 	// ErrNoBase means that no base leads to the moment.
-	ErrNoBase = errors.New("that state can't be restored")
+	ErrNoBase = hint.New("that state can't be restored", hint.Plain.Say("choose a time from this list: %s", hint.SeeBackups).ThenRestore())
 )
 
 // Span is a range of revisions without gaps. Each of them can be restored.

@@ -2,9 +2,11 @@ package store
 
 import (
 	"crypto/ed25519"
-	"errors"
 	"slices"
 	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 )
 
 // This part of the package keeps an archive encrypted and signed once it has been. [AdmitWriter] decides who may add to it, and
@@ -12,9 +14,13 @@ import (
 
 var (
 	// ErrNotEncrypting means that a writer has no recipients for an encrypted archive.
-	ErrNotEncrypting = errors.New("nothing is backed up, because this archive is encrypted, and takes no plain backups")
+	ErrNotEncrypting = hint.New("nothing is backed up, because this archive is encrypted, and takes no plain backups",
+		hint.Input.Say("encrypt the backup: %s", rerun.Set("--recipient", rerun.Key).Without("--no-encryption")).
+			And("%s", newArchiveHint))
 	// ErrNotSigning means that a writer has no signing key for a signed archive.
-	ErrNotSigning = errors.New("nothing is backed up, because this archive is signed, and takes no unsigned backups")
+	ErrNotSigning = hint.New("nothing is backed up, because this archive is signed, and takes no unsigned backups",
+		hint.Input.Say("sign the backup: %s", rerun.Set("--sign-key", rerun.File)).
+			And("%s", newArchiveHint))
 )
 
 // AdmitWriter refuses a writer that protects its objects less than the archive's bases are.

@@ -1,35 +1,46 @@
 package store
 
 import (
-	"errors"
 	"fmt"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
 var (
 	// ErrDamaged means that an object is not what its writer stored.
-	ErrDamaged = errors.New("archive is damaged")
+	ErrDamaged = hint.New("archive is damaged", hint.DamagedArchive)
 	// ErrExists means that an object with this name already exists.
-	ErrExists = errors.New("object exists")
+	ErrExists = hint.New("object exists",
+		hint.Plain.Say("another backup writes to this archive: stop one of the two, or give this one its own name: %s",
+			rerun.Set("--archive-name", rerun.ArchiveName)))
 	// ErrNotFound means that there is no such object, timeline or archive.
-	ErrNotFound = errors.New("not found")
+	ErrNotFound = hint.New("not found", hint.Plain.Choose(waysToLocation))
 	// ErrSealed means that an object is encrypted and none of the given identities can decrypt it.
-	ErrSealed = errors.New("the archive is encrypted, and can't be opened")
+	ErrSealed = hint.New("the archive is encrypted, and can't be opened",
+		hint.Plain.Say("pass the private key file of this archive: %s", rerun.Set("--identity", rerun.File)))
 	// ErrOtherCluster means that the archive belongs to another cluster.
-	ErrOtherCluster = errors.New("the archive belongs to another cluster")
+	ErrOtherCluster = hint.New("the archive belongs to another cluster",
+		hint.Plain.Say("choose a new name for this cluster's backups: %s", rerun.Set("--archive-name", rerun.ArchiveName).Without("--cluster-uid")))
 	// ErrLocation means that the location of the bucket is invalid.
-	ErrLocation = errors.New("archive location")
+	ErrLocation = hint.New("archive location",
+		hint.Obstacle.Say("use a folder, s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX for another S3 server, "+
+			"gs://BUCKET/PREFIX or azblob://CONTAINER/PREFIX: %s", rerun.Set("--archive", rerun.Location)))
 	// ErrKeys means that a recipient, an identity or a writer's key is invalid.
-	ErrKeys = errors.New("archive key")
+	ErrKeys = hint.New("archive key",
+		hint.Plain.Say("--recipient needs a public key (age1…), --identity the file with its private key; create both: %s", hint.CreateKey))
 	// ErrIdentity is ErrKeys for a private key that decrypts.
-	ErrIdentity = fmt.Errorf("%w: identity", ErrKeys)
+	ErrIdentity = hint.Wrap(fmt.Errorf("%w: identity", ErrKeys), hint.Cause.Choose(waysToIdentity))
 	// ErrTrustedWriter is ErrKeys for a writer's public key.
-	ErrTrustedWriter = fmt.Errorf("%w: trusted writer", ErrKeys)
+	ErrTrustedWriter = hint.Wrap(fmt.Errorf("%w: trusted writer", ErrKeys), hint.Cause.Say("%s", hint.PassWriter))
 	// ErrSigner is ErrKeys for a writer's private key.
-	ErrSigner = fmt.Errorf("%w: writer's key", ErrKeys)
+	ErrSigner = hint.Wrap(fmt.Errorf("%w: writer's key", ErrKeys), hint.Cause.Say("%s", hint.CreateSigner))
 	// ErrOrigin means that no trusted writer has signed the object.
-	ErrOrigin = errors.New("no trusted writer signed it")
+	ErrOrigin = hint.New("no trusted writer signed it",
+		hint.Forgery.Say("nothing was restored. Print the public key of your signing key: ssh-keygen -y -f SIGN-KEY; then pass it: %s",
+			rerun.Set("--trusted-writer", rerun.Key)).
+			And("%s", hint.OrReadUnprotected))
 )
 
 func damaged(format string, args ...any) error {

@@ -7,22 +7,27 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
 var (
 	// ErrForbidden means that RBAC doesn't allow the port-forward or the exec.
-	ErrForbidden = errors.New("forbidden")
+	ErrForbidden = hint.New("forbidden",
+		hint.Login.Say("ask your administrator for this permission; check it with: "+
+			"kubectl auth can-i create pods --subresource=portforward -n kube-system"))
 	// ErrKubelet means that the kubelet refused the API server. The kubelet asks an API server
 	// whether to allow the request. An API server that has just started has not loaded its
 	// roles yet and says no, and the kubelet caches that for 30 s (cacheUnauthorizedTTL).
-	ErrKubelet = errors.New("the node's kubelet does not let the API server in")
+	ErrKubelet = hint.New("the node's kubelet does not let the API server in",
+		hint.Login.Say("an API server that has just started can't reach the kubelets yet: wait 30 seconds, then run this again: %s", rerun.Same()))
 	// ErrRefused means that nothing listens on the pod's port, or that the pod is gone.
-	ErrRefused = errors.New("refused by the node")
+	ErrRefused = hint.New("refused by the node", refusedHint)
 	// ErrDropped means that an open connection broke.
-	ErrDropped = errors.New("tunnel dropped")
+	ErrDropped = hint.New("tunnel dropped", hint.Tunnel.Say("run this again: %s", rerun.Same()))
 	// ErrUnreachable means that no API server could be reached.
-	ErrUnreachable = errors.New("API server unreachable")
+	ErrUnreachable = hint.New("API server unreachable", hint.Cluster.Choose(waysWithoutAPIServer))
 )
 
 // Causes within an *Error.

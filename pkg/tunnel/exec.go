@@ -31,7 +31,7 @@ func (d *Dialer) Exec(ctx context.Context, pod Pod, container string, argv []str
 
 // Pipe is like Exec, but the command reads its standard input from stdin.
 func (d *Dialer) Pipe(ctx context.Context, pod Pod, container string, argv []string, stdin io.Reader, stdout io.Writer) error {
-	c := &command{target: target{pod: pod}, container: container, argv: argv, stdin: stdin}
+	c := &execution{target: target{pod: pod}, container: container, argv: argv, stdin: stdin}
 	if len(argv) == 0 {
 		return c.target.error(errors.New("no command"))
 	}
@@ -50,8 +50,8 @@ func (d *Dialer) Pipe(ctx context.Context, pod Pod, container string, argv []str
 	return outcome
 }
 
-// command is one command to run in a pod.
-type command struct {
+// An execution is one command to run in a pod.
+type execution struct {
 	target    target
 	container string
 	argv      []string
@@ -60,7 +60,7 @@ type command struct {
 
 // run runs the command through s until it ends or ctx ends. If setup ends before the API server has
 // accepted the command, run gives up. started reports whether the API server has accepted it.
-func (c *command) run(ctx, setup context.Context, s server, stdout io.Writer) (started bool, err error) {
+func (c *execution) run(ctx, setup context.Context, s server, stdout io.Writer) (started bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stop := context.AfterFunc(setup, func() { cancel(setup.Err()) })
@@ -104,7 +104,7 @@ func stream(ctx context.Context, executor remotecommand.Executor, options remote
 }
 
 // outcome returns the error of a command that was started, or nil.
-func (c *command) outcome(ctx context.Context, a *attempt, err error, stderr *tail) error {
+func (c *execution) outcome(ctx context.Context, a *attempt, err error, stderr *tail) error {
 	var exit exec.CodeExitError
 	switch {
 	case context.Cause(ctx) != nil:
@@ -129,7 +129,7 @@ func brokeWebSocket(err error) bool {
 }
 
 // url returns the URL of the pod's exec subresource, with the command in the query.
-func (c *command) url(base *url.URL) *url.URL {
+func (c *execution) url(base *url.URL) *url.URL {
 	u := base.JoinPath("api", "v1", "namespaces", c.target.pod.Namespace, "pods", c.target.pod.Name, "exec")
 	query := url.Values{"command": c.argv, "stdout": {"true"}, "stderr": {"true"}}
 	if c.stdin != nil {
@@ -167,7 +167,7 @@ func (a *attempt) decide(started bool) bool {
 
 // executor returns an executor that works like kubectl's: it uses WebSocket, and SPDY if the API server
 // doesn't support that.
-func (a *attempt) executor(s server, c *command) (remotecommand.Executor, error) {
+func (a *attempt) executor(s server, c *execution) (remotecommand.Executor, error) {
 	config := rest.CopyConfig(s.config)
 	config.Wrap(func(rt http.RoundTripper) http.RoundTripper { return acceptance{rt, a.accepted} })
 	u := c.url(s.url)

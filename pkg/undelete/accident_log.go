@@ -12,6 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -23,7 +25,8 @@ import (
 // their values, ready for a plan.
 
 // ErrTooMuch means that the deleted objects are larger than maxBytes.
-var ErrTooMuch = errors.New("more than 1 GiB of objects was deleted in that time")
+var ErrTooMuch = hint.New("more than 1 GiB of objects was deleted in that time",
+	hint.Plain.Say("bring back one namespace or object at a time: %s", command.New(command.Cluster, "undelete", "namespace/NAME")))
 
 const accidentMaxBytes = 1 << 30
 

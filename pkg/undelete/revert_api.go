@@ -2,7 +2,6 @@ package undelete
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -11,11 +10,13 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
 // ErrGone means that the object to compare or change does not exist.
-var ErrGone = errors.New("it does not exist now")
+var ErrGone = hint.New("it does not exist now", hint.Plain.Say("bring it back: %s", command.New(command.Cluster, "undelete", "TYPE/NAME")))
 
 // checkSource returns [ErrOtherCluster] if a source's data at a revision is not from the API server's cluster. An etcd can
 // belong to another cluster, such as a tenant's etcd that runs in a pod.

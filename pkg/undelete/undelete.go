@@ -3,7 +3,6 @@ package undelete
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -22,7 +23,8 @@ const (
 )
 
 // ErrTerminating means that the deletion has begun, but has not ended.
-var ErrTerminating = errors.New("it is still being deleted")
+var ErrTerminating = hint.New("it is still being deleted",
+	hint.Outcome.Say("see what blocks its deletion: kubectl get namespaces -o yaml; once it is gone, run this again: %s", rerun.Same()))
 
 // Target is the object to bring back, or several objects of one type.
 type Target struct {
@@ -184,7 +186,8 @@ func (p *Plan) StillDeleted(done Outcome) []Left {
 }
 
 // ErrOtherCluster means that the objects are from another cluster.
-var ErrOtherCluster = errors.New("these objects are from another cluster")
+var ErrOtherCluster = hint.New("these objects are from another cluster",
+	hint.Plain.Say("nothing was changed; to copy them into this cluster anyway: %s", rerun.Add("--through-api")))
 
 // otherCluster compares the clusters that a source had at two revisions.
 func otherCluster(ctx context.Context, s past.Source, target Target, then, now int64) (bool, error) {

@@ -15,6 +15,7 @@ import (
 	backupcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -215,9 +216,13 @@ func (o *installOptions) mayCopy(site *agentSite) bool {
 	return !o.flags.Changed("image") && (!site.nodes.Replaced || o.force)
 }
 
+// secretVariables names the keys of each kind of store in an agent's Secret.
+const secretVariables = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for s3://, AZURE_STORAGE_KEY or a service principal for azblob://, " +
+	"the content of a key file as GOOGLE_APPLICATION_CREDENTIALS_JSON for gs://"
+
 // explainStore adds the hints that only install has to a failure of the store.
 func (o *installOptions) explainStore(err error) error {
-	hints := cli.StoreRules.Hints(cli.Failure{Err: err})
+	hints := hint.Failure{Err: err}.Ways(hint.Store, hint.Store)
 	try, _ := errors.AsType[*store.TryError](err)
 	switch {
 	case try != nil && try.Step == "delete" && !errors.Is(err, store.ErrUnreachable) && !errors.Is(err, store.ErrUnavailable):
@@ -229,7 +234,7 @@ func (o *installOptions) explainStore(err error) error {
 		hints = append(hints, command.Textf("if only the nodes can reach it: %s", rerun.Add("--skip-store-check")))
 	case errors.Is(err, store.ErrNoKeys) && o.envFrom != "":
 		hints = []command.Text{
-			command.Textf("add the store's keys to Secret %s: %s", o.envFrom, cli.SecretVariables),
+			command.Textf("add the store's keys to Secret %s: %s", o.envFrom, secretVariables),
 			command.Textf("or copy yours: %s", rerun.Add("--copy-credentials").Without("--env-from")),
 			command.Textf("if the nodes have a login of their own: %s", rerun.Add("--skip-store-check")),
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -117,7 +118,7 @@ func (o *agentOptions) nameAgent(flags *pflag.FlagSet, etcdName string, pods []c
 		o.space, o.name = found[0][0], found[0][1]
 	default:
 		return cli.Usagef("etcd %q has %d agents: choose one", etcdName, len(found)).Hints(
-			command.Textf("see their names: %s", cli.SeeAgents), command.Textf("then run this: %s", rerun.Set("--agent-name", rerun.Agent)))
+			command.Textf("see their names: %s", hint.SeeAgents), command.Textf("then run this: %s", rerun.Set("--agent-name", rerun.Agent)))
 	}
 	return nil
 }
@@ -158,7 +159,7 @@ func (s *agentSite) explain(err error, flags command.Flags) error {
 		uninstall := command.Textf("%s", command.New(command.Kubernetes, "agent", "uninstall")).With(flags)
 		return cli.WithHints(err, command.Textf("read their logs: kubectl logs --prefix -n %s -l %s",
 			command.Quote(s.installed.Namespace), command.Quote("app.kubernetes.io/instance="+s.installed.Name)),
-			command.Textf("the agents keep trying; fix the cause, then run this again: %s", cli.SameAgain),
+			command.Textf("the agents keep trying; fix the cause, then run this again: %s", rerun.Same()),
 			command.Textf("or remove them: %s", uninstall))
 	}
 	return err

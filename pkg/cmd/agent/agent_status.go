@@ -12,6 +12,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -105,14 +107,15 @@ func (o *agentStatusOptions) proveAll(ctx context.Context, k *connect.Kubernetes
 		writer, writes := b.Writer()
 		switch {
 		case !writes:
-			return cli.WithHint(fmt.Errorf("only the writer can prove the backup, and none answers: %s", strings.Join(b.Reasons, "; ")), "see each agent: %s", cli.SeeAgents)
+			return cli.WithHint(fmt.Errorf("only the writer can prove the backup, and none answers: %s", strings.Join(b.Reasons, "; ")), "see each agent: %s",
+				hint.SeeAgents)
 		case b.Proofs.Off:
 			return cli.WithHint(errors.New("the proof is turned off"), "turn it on: %s", command.New(command.Kubernetes, "agent", "install", "--prove-every", "24h"))
 		}
 		o.NoticeWrapped("waiting for the agent on %s to read the backup back; that takes about a minute for each GiB", writer.Node)
 		proof, err := writer.Prove(ctx, k.DialPod)
 		if err != nil {
-			return cli.WithHint(fmt.Errorf("prove the backup on %s: %w", writer.Node, err), "run this again: %s", cli.SameAgain)
+			return cli.WithHint(fmt.Errorf("prove the backup on %s: %w", writer.Node, err), "run this again: %s", rerun.Same())
 		}
 		if proof.Outcome == agent.Skipped {
 			o.Warn(warning.Shortfall("the proof was skipped: %s; run this again when that is fixed", proof.Reason))

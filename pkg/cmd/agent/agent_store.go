@@ -108,7 +108,7 @@ func (o *installOptions) checkCredentials(env map[string]string) error {
 		return nil
 	}
 	return cli.Usagef("the only login for the store is %s, which would get into the cluster and its backups", from.Text).Hints(
-		command.Textf("put keys that may use only this bucket into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and run this again: %s", cli.SameAgain),
+		command.Textf("put keys that may use only this bucket into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and run this again: %s", rerun.Same()),
 		command.Textf("or copy the profile's key: %s", rerun.Add("--copy-credentials")))
 }
 

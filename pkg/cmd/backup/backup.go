@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
@@ -196,11 +197,11 @@ func explainBackup(ctx context.Context, c *connect.Cluster, err error) error {
 		return err
 	}
 	if c.Node != nil {
-		hints := cli.PlainRules.Hints(cli.Failure{Err: err})
+		hints := cli.HintsOfMembers(err)
 		if hints == nil && c.Distro != "kubeadm" {
-			hints = cli.Texts("find out why etcd does not run: %s", cli.SeeStatus)
+			hints = hint.Texts("find out why etcd does not run: %s", hint.SeeStatus)
 		} else if hints == nil {
-			hints = cli.Texts("find out why etcd does not run: crictl logs $(crictl ps -a --name etcd -q | head -1)")
+			hints = hint.Texts("find out why etcd does not run: crictl logs $(crictl ps -a --name etcd -q | head -1)")
 		}
 		err = cli.WithHints(err, hints...)
 	}
@@ -213,7 +214,8 @@ func damagedSource(err error) error {
 	if !errors.Is(err, snapshot.ErrDamaged) && !errors.Is(err, snapshot.ErrNotSnapshot) {
 		return err
 	}
-	return cli.WithHint(err, "nothing was saved, because this member's database is damaged. Back up another member: %s; their names: %s", cli.FromMember, cli.SeeMembers)
+	return cli.WithHint(err, "nothing was saved, because this member's database is damaged. Back up another member: %s; their names: %s", hint.FromMember,
+		hint.SeeMembers)
 }
 
 // backupSources returns the members that could be opened, or an error if there are none.

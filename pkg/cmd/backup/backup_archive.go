@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -285,5 +286,5 @@ func (o *Options) viewBase(s *render.Screen, a *store.Archive, b savedBase) {
 	viewPruned(s, b.Pruned)
 	b.Lacks.view(s)
 	s.Line()
-	s.Line(render.Cell{Text: "next: "}, render.Cell{Text: cli.SeeBackups.With(o.HintFlags), Tone: render.Strong})
+	s.Line(render.Cell{Text: "next: "}, render.Cell{Text: hint.SeeBackups.With(o.HintFlags), Tone: render.Strong})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -111,7 +112,7 @@ func TestBackupViewWarns(t *testing.T) {
 	var out bytes.Buffer
 	screen := render.NewScreen(&out, render.Terminal{})
 	viewBackup(screen, saved{Report: &backup.Report{Path: "s.db",
-		Member: "a", Warnings: []warning.Warning{warning.Advisory("a knows no leader")}}}, cli.RestoreCommand("s.db"))
+		Member: "a", Warnings: []warning.Warning{warning.Advisory("a knows no leader")}}}, hint.Restore("s.db"))
 	if err := screen.Flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +138,7 @@ func TestBackupView(t *testing.T) {
 	}
 	var out bytes.Buffer
 	screen := render.NewScreen(&out, render.Terminal{TTY: true, Width: 80, Unicode: true})
-	viewBackup(screen, saved{Report: report, Lacks: saveForPods("node1", nil)}, cli.RestoreCommand(report.Path))
+	viewBackup(screen, saved{Report: report, Lacks: saveForPods("node1", nil)}, hint.Restore(report.Path))
 	if err := screen.Flush(); err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
@@ -177,9 +178,9 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 			empty = fmt.Errorf("archive %s has the files of %s, but no backup of etcd: %w", command.Quote(a.Location()), etcd.Count(len(nodes), "node"), store.ErrNotFound)
 		}
 		if spec.Archive.Found() {
-			return cli.WithHints(empty, cli.NoBackupYet...)
+			return cli.WithHints(empty, source.NoBackupYet...)
 		}
-		return cli.WithHint(empty, "take a first backup: %s", cli.TakeBase)
+		return cli.WithHint(empty, "take a first backup: %s", hint.TakeBase)
 	}
 	result := cli.ListOf("ArchiveTimeline", list, func(h history) string { return string(h.ID) })
 	err = o.Print(result, func(s *render.Screen) {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
@@ -87,7 +88,7 @@ func (o *indexOptions) run(ctx context.Context) error {
 			if o.SignKey != "" {
 				o.Noticef("hint: if the archive is signed with another key, add its public key with --trusted-writer; if it is not signed, leave out --sign-key")
 			}
-			o.Noticef("hint: see what is damaged: %s", cli.SeeDamage.With(o.HintFlags))
+			o.Noticef("hint: see what is damaged: %s", hint.SeeDamage.With(o.HintFlags))
 			return cli.ExitWith(cli.ExitDamaged)
 		}
 	}

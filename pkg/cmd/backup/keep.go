@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -90,7 +91,7 @@ var errSigned = errors.New("this archive is signed: use --trusted-writer with pr
 // withSignedHint turns the refusal to prune a signed archive into a usage error.
 func withSignedHint(err error) error {
 	if signed, ok := errors.AsType[*store.SignedError](err); ok {
-		return cli.Usagef("full backup %d in timeline %s: %w", signed.Base.Revision, signed.Timeline, errSigned).Hints(cli.SignPublicHint)
+		return cli.Usagef("full backup %d in timeline %s: %w", signed.Base.Revision, signed.Timeline, errSigned).Hints(hint.PassWriter)
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
@@ -108,7 +109,7 @@ func withDamageHint(err error) error {
 	if !errors.Is(err, store.ErrDamaged) {
 		return err
 	}
-	return cli.WithHint(err, "see what is damaged: %s", cli.SeeDamage)
+	return cli.WithHint(err, "see what is damaged: %s", hint.SeeDamage)
 }
 
 func viewPruning(s *render.Screen, plan store.PruningPlan) {

@@ -179,7 +179,7 @@ func (o *tailOptions) hintUndelete() {
 	}
 	var args []string
 	if o.spec.NamesArchive() {
-		args = cli.ArchiveArgs(o.spec.Archive.AsGiven())
+		args = o.spec.Archive.AsGiven().Args()
 	}
 	if o.prefix != "" {
 		args = append(args, "--etcd-prefix", o.prefix)

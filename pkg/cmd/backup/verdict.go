@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -88,7 +89,7 @@ func viewFreshness(s *render.Screen, o outcome, flags command.Flags, ofAgent boo
 	case ofAgent:
 		fix = command.Textf("see why the agents store nothing: %s; "+retired, command.New(command.Kubernetes, "agent", "status"))
 	case o.Freshness.State == store.BackupMissing:
-		fix = command.Textf("take a first backup: %s", cli.TakeBase)
+		fix = command.Textf("take a first backup: %s", hint.TakeBase)
 	}
 	s.Line()
 	s.Say(2, s.State(word, render.Bad), render.Cell{Text: ": " + cli.Lateness(o.Freshness.Freshness), Tone: render.Strong})

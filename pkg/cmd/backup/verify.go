@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -173,7 +174,7 @@ func (o *verifyOptions) runArchive(ctx context.Context, options verify.Options) 
 	}
 	if whole.Verdict == verify.Failed && !found.HasBase {
 		err := fmt.Errorf("nothing was verified, because no full backup was found in %s: %w", path.Join(a.ID().String(), o.Timeline), store.ErrNoBase)
-		return cli.WithHint(err, "see what the archive contains: %s", cli.SeeBackups)
+		return cli.WithHint(err, "see what the archive contains: %s", hint.SeeBackups)
 	}
 	if whole.Verdict == verify.Failed {
 		return fmt.Errorf("read the newest data: %w", found.Rebuild.Unread)
@@ -195,7 +196,7 @@ func (o *verifyOptions) printArchive(found verify.Result, whole outcome, archive
 		}
 	})
 	if slices.ContainsFunc(found.Timelines, verify.Timeline.NeedsIndex) {
-		reindex := command.New(command.Nothing, slices.Concat([]string{"index", "--repair"}, cli.ArchiveArgs(archive), etcdArgs(o.etcd))...)
+		reindex := command.New(command.Nothing, slices.Concat([]string{"index", "--repair"}, archive.Args(), etcdArgs(o.etcd))...)
 		o.Noticef("%s", command.Textf("hint: add correct indexes, which replaces and deletes nothing: %s", reindex).With(o.HintFlags))
 	}
 	return err

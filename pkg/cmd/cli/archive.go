@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -101,15 +102,12 @@ func (f *ArchiveFlags) Take(getenv func(string) string) {
 }
 
 // ReadAgain lists the given flags that make another command read the same archive.
-func (f *ArchiveFlags) ReadAgain() []string { return ArchiveArgs(f.archive()) }
+func (f *ArchiveFlags) ReadAgain() []string { return f.archive().Args() }
 
 // IdentityArgs returns the given flags that make another command decrypt the same snapshot file.
 func (f *ArchiveFlags) IdentityArgs() []string {
-	return ArchiveArgs(source.Archive{Identities: f.Identities})
+	return source.Archive{Identities: f.Identities}.Args()
 }
-
-// signerHint is for a writer's key that can't be used.
-var signerHint = command.Textf("--sign-key needs a private key file, --trusted-writer its public key; create a key pair: %s", command.New(command.Nothing, "keygen", "--signing", "-f", "FILE"))
 
 // WriterKeys reads the public keys to encrypt to, and the private key to sign with. passphrase is nil if nobody will be
 // there to type one.
@@ -119,7 +117,7 @@ func (s *Session) WriterKeys(f ArchiveFlags, passphrase func(file string) (strin
 	}
 	keys.Signer, err = store.ReadSigner(f.SignKey, passphrase)
 	if err != nil {
-		return keys, WithHints(err, signerHint)
+		return keys, WithHints(err, hint.CreateSigner)
 	}
 	return keys, nil
 }
@@ -134,7 +132,7 @@ func (s *Session) WriterRecipients(f ArchiveFlags) ([]age.Recipient, error) {
 	}
 	if len(f.Recipients) == 0 {
 		return nil, Usagef("--recipient is required, because an archive contains every Secret (--no-encryption stores them as plain text)").Hints(
-			command.Textf("create a key, and keep the file away from the archive: %s", createKey),
+			command.Textf("create a key, and keep the file away from the archive: %s", hint.CreateKey),
 			command.Textf("then pass the public key that it prints: %s", rerun.Set("--recipient", rerun.Key)))
 	}
 	recipients, err := store.ParseRecipients(f.Recipients)
@@ -170,23 +168,6 @@ func (s *Session) AskPassphrase(file string) (string, error) {
 	_, _ = fmt.Fprintln(s.ErrOut)
 	return string(word), err
 }
-
-// archiveAgain is the command line that the user typed, for one archive.
-func archiveAgain(id store.ArchiveID) rerun.Line {
-	return rerun.Set("--archive-name", rerun.From(&id.Name)).Set("--etcd", rerun.From(&id.Etcd))
-}
-
-// SeeDamage lists what is damaged in an archive.
-var SeeDamage = command.New(command.Archive, "verify")
-
-var (
-	unprotectedHint = command.Textf("or, if you know that nobody else could write there, read plain and unsigned backups too: %s",
-		rerun.Overrule(rerun.Unprotected).Without("--trusted-writer", "--yes"))
-	newArchiveHint = command.Textf("or begin another archive: %s", rerun.Set("--archive-name", rerun.ArchiveName))
-)
-
-// SignPublicHint is for a signed archive that is read without a trusted writer.
-var SignPublicHint = command.Textf("print the public key of your signing key: ssh-keygen -y -f SIGN-KEY; then pass it: %s", rerun.Set("--trusted-writer", rerun.Key))
 
 // NewestBackup returns the func that finds a cluster's newest backup, in the archive of f or from its agent.
 func (t *Target) NewestBackup(f *ArchiveFlags, c *connect.Cluster, now func() time.Time) func(context.Context) health.Fact[health.Archive] {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
@@ -22,15 +23,15 @@ func (s *Session) notedSystem() distro.System {
 	return *s.system.Load()
 }
 
-// ownCertificates is the rule for etcd's certificates on a distribution with a row.
-func ownCertificates(f Failure) []command.Text {
+// ownCertificates is for etcd's certificates on a distribution with a row.
+func ownCertificates(f hint.Failure, system distro.System) []command.Text {
 	switch {
-	case !f.system.Known():
-	case f.is(etcd.ErrServerName):
-		return Texts("connect with an address that the certificate contains; list them on a member's machine: openssl x509 -in %s -noout -ext subjectAltName",
-			command.Quote(cmp.Or(f.system.Certificates().Server, "CERTIFICATE")))
-	case f.is(etcd.ErrExpired) && !f.is(etcd.ErrUntrusted):
-		return Texts("%s; if it has not expired, correct this machine's clock", f.system.Renew())
+	case !system.Known():
+	case f.Is(etcd.ErrServerName):
+		return hint.Texts("connect with an address that the certificate contains; list them on a member's machine: openssl x509 -in %s -noout -ext subjectAltName",
+			command.Quote(cmp.Or(system.Certificates().Server, "CERTIFICATE")))
+	case f.Is(etcd.ErrExpired) && !f.Is(etcd.ErrUntrusted):
+		return hint.Texts("%s; if it has not expired, correct this machine's clock", system.Renew())
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// HintedError is an error with its own next steps, which replace those of explain.
+// HintedError is an error with its own next steps, which replace those that its causes carry.
 type HintedError = command.HintedError
 
 // WithHint adds the next step to err. explain adds the target's flags to commands in values.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
@@ -19,7 +20,8 @@ func TestReaching(t *testing.T) {
 	if err := flags.Parse([]string{"--yes", "--on-node=false", "--endpoints", "a,b", "--etcd-user", "root:secret", "--context", "my prod", "--token", "t"}); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := SeeMembers.With(s.hintFlagsOf(flags)), "kubectl etcd member list --context 'my prod' --endpoints a,b --etcd-user root --on-node=false"; got != want {
+	want := "kubectl etcd member list --context 'my prod' --endpoints a,b --etcd-user root --on-node=false"
+	if got := hint.SeeMembers.With(s.hintFlagsOf(flags)); got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
@@ -58,12 +60,12 @@ func TestHintFlagsForOneOfAll(t *testing.T) {
 	target := NewTarget(s)
 	target.all, s.HintFlags.Cluster = true, []string{"--all-etcd", "--context", "prod"}
 	events := discover.Cluster{Name: "events", Namespace: "kube-system"}
-	if got, want := SeeStatus.With(target.HintFlagsFor(events)), "kubectl etcd status --context prod --etcd kube-system/events"; got != want {
+	if got, want := hint.SeeStatus.With(target.HintFlagsFor(events)), "kubectl etcd status --context prod --etcd kube-system/events"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 	target.all, s.HintFlags.Cluster = false, []string{"--context", "prod", "--etcd", "etcd", "--namespace", "tenant"}
 	tenants := discover.Cluster{Name: "etcd", Namespace: "tenant"}
-	if got, want := SeeStatus.With(target.HintFlagsFor(tenants)), "kubectl etcd status --context prod --etcd tenant/etcd"; got != want {
+	if got, want := hint.SeeStatus.With(target.HintFlagsFor(tenants)), "kubectl etcd status --context prod --etcd tenant/etcd"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

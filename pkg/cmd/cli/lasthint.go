@@ -4,6 +4,9 @@ import (
 	"errors"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
 // lastHintError has a step that follows the usual hints of its cause.
@@ -15,11 +18,24 @@ type lastHintError struct {
 func (e *lastHintError) Unwrap() error { return e.error }
 
 // WithLastHint adds a step that works if the cause of err can't be removed. Unlike [WithHint], it keeps the other hints.
-func WithLastHint(err error, hint command.Text) error { return &lastHintError{err, hint} }
+func WithLastHint(err error, way command.Text) error { return &lastHintError{err, way} }
 
-func lastHints(f Failure) []command.Text {
+func lastHints(f hint.Failure) []command.Text {
 	if err, ok := errors.AsType[*lastHintError](f.Err); ok {
 		return []command.Text{err.hint}
+	}
+	return nil
+}
+
+// snapshotHints follow the other hints for a state that etcd or a snapshot doesn't have. Most people have no archive.
+func snapshotHints(f hint.Failure) []command.Text {
+	switch {
+	case !f.InPast(), !f.Is(past.ErrForgotten, past.ErrNotDeleted), f.Given("--archive"):
+		return nil
+	case !f.Given("--from-file"):
+		return hint.Texts("or read a snapshot that has the earlier state: %s", rerun.Set("--from-file", rerun.File).Without("--at"))
+	case f.Given("--at"):
+		return hint.Texts("or take the state at the snapshot's end: %s", rerun.Without("--at"))
 	}
 	return nil
 }

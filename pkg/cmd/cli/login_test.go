@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 )
 
@@ -21,7 +22,7 @@ func TestPrintedCommandsKeepTheLogin(t *testing.T) {
 		t.Fatal(err)
 	}
 	flags := s.hintFlagsOf(s.flags)
-	for _, line := range []string{SeeStatus.With(flags), SeeAgents.With(flags), command.Join(s.KubeFlags())} {
+	for _, line := range []string{hint.SeeStatus.With(flags), hint.SeeAgents.With(flags), command.Join(s.KubeFlags())} {
 		if !strings.HasSuffix(line, want) {
 			t.Error(line)
 		}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"maps"
 	"os"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
@@ -240,61 +240,27 @@ func (u unused) number(one, several string) string {
 	return several
 }
 
-// trim is [command.Flags.Trim]. It leaves out the flags that lead to etcd or Kubernetes, if a printed command would warn
-// of them. It only reads the commands, because any goroutine may print.
+// trim is [command.Flags.Trim]. It leaves out the flags that lead to etcd or Kubernetes, if a printed command would warn of them.
 func (s *Session) trim(argv []string) []string {
-	var c *cobra.Command
-	var words int
-	for declared := range s.modes {
-		if path := strings.Fields(declared.CommandPath()); len(path) > words && slices.Equal(path, argv[:min(len(path), len(argv))]) {
-			c, words = declared, len(path)
-		}
-	}
-	if c == nil {
+	c := s.callOf(argv)
+	if s.modes[c.command] == nil {
 		return argv
 	}
-	line, owners := s.parse(c, argv[words:])
-	var dropped []string
-	for _, u := range findUnused(s.modes[c], line) {
+	var ignored []string
+	for _, u := range findUnused(s.modes[c.command], c.line) {
 		if !u.refused {
-			dropped = append(dropped, u.flags...)
+			ignored = append(ignored, u.flags...)
 		}
 	}
-	kept, carried := slices.Clone(argv[:words]), strings.Fields(TargetFlags+" "+KubectlFlags)
-	for i, name := range owners {
-		if !slices.Contains(carried, name) || !slices.Contains(dropped, dashed(name)) {
-			kept = append(kept, argv[words+i])
+	own, rest := argv, []string(nil)
+	if dash := slices.Index(argv, "--"); dash >= 0 {
+		own, rest = argv[:dash], argv[dash:]
+	}
+	for _, f := range c.flags {
+		if name := NameInModes(f); slices.Contains(strings.Fields(TargetFlags+" "+KubectlFlags), name) && slices.Contains(ignored, dashed(name)) {
+			command.ReplaceFlags(&own, f.Name)
+			command.ReplaceFlags(&own, f.Shorthand)
 		}
 	}
-	return kept
-}
-
-// parse returns the words after a command as a line, and for each word the flag that it belongs to.
-func (s *Session) parse(c *cobra.Command, words []string) (l Line, owners []string) {
-	l, owners = Line{Getenv: s.Getenv, given: map[string]string{}}, make([]string, len(words))
-	own, shared := c.Flags(), c.Root().PersistentFlags()
-	for i := 0; i < len(words); i++ {
-		if words[i] == "--" {
-			l.Args = append(l.Args, words[i+1:]...)
-			break
-		}
-		name, value, hasValue := strings.Cut(words[i], "=")
-		var f *pflag.Flag
-		if long, ok := strings.CutPrefix(name, "--"); ok {
-			f = cmp.Or(own.Lookup(long), shared.Lookup(long))
-		} else if len(name) == 2 && name[0] == '-' {
-			f = cmp.Or(own.ShorthandLookup(name[1:]), shared.ShorthandLookup(name[1:]))
-		}
-		if f == nil {
-			l.Args = append(l.Args, words[i])
-			continue
-		}
-		owners[i] = NameInModes(f)
-		if !hasValue && f.NoOptDefVal == "" && i+1 < len(words) {
-			i++
-			value, owners[i] = words[i], owners[i-1]
-		}
-		l.add(f, cmp.Or(value, f.NoOptDefVal))
-	}
-	return l, owners
+	return slices.Concat(own, rest)
 }

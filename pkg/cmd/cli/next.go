@@ -6,6 +6,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
@@ -16,18 +17,11 @@ import (
 // InstallAgent is the command that starts a continuous backup.
 var InstallAgent = command.New(command.Kubernetes, "agent", "install", "s3://BUCKET/PREFIX")
 
-var SeeAgents = command.New(command.Kubernetes, "agent", "status")
-
-// RestoreCommand returns the command that restores path.
-func RestoreCommand(path string) command.Command {
-	return command.New(command.Nothing, "restore", "--from-file", path, "--out-dir", "restored")
-}
-
 // NextAfterBackup returns the command that restores a snapshot of c: recover where that works, or else restore.
 func (t *Target) NextAfterBackup(c *connect.Cluster, path string) command.Command {
 	recovers := c.Distro == "kubeadm" && !c.Owner.Managed || collect.System(c).Recovers()
 	if !recovers || !OwnEtcd(c) && (c.Node == nil || c.Name != "main") {
-		return RestoreCommand(path)
+		return hint.Restore(path)
 	}
 	inPlace := slices.Concat([]string{"recover", path}, t.KubeFlags())
 	if c.Node != nil {
@@ -52,10 +46,8 @@ func (s *Session) KubeFlags() (argv []string) {
 	return argv
 }
 
-var (
-	RecoverySteps  = command.New(command.Nothing, "help", "recovery")
-	recoveryByHand = command.New(command.Nothing, "help", "recovery-by-hand")
-)
+// RecoverySteps explains the ways to get a cluster back.
+var RecoverySteps = command.New(command.Nothing, "help", "recovery")
 
 // DeletionRank says how likely a user is to want a deleted object back. It is 0 if undelete can't bring it
 // back.

@@ -62,23 +62,27 @@ func (o *overrule) usage() string {
 	return purpose + ": " + strings.Join(slices.Concat(o.risks, []string{names}), ", ")
 }
 
-// accepts reports whether the command knows a name.
-func (o *overrule) accepts(name string) bool {
-	takesAny := o.list != nil && o.listNames == nil
-	return takesAny || slices.Contains(o.checks, name) || slices.Contains(o.listNames, name)
-}
-
-// acceptsAll reports whether the command knows each name in a value of the flag.
-func (o *overrule) acceptsAll(value string) bool {
-	return !slices.ContainsFunc(strings.Split(value, ","), func(name string) bool { return !o.accepts(name) })
+// check refuses a value with a name that the command doesn't know.
+func (o *overrule) check(names string) error {
+	if o.list != nil && o.listNames == nil {
+		return nil
+	}
+	known := slices.Concat(o.listNames, o.checks)
+	for name := range strings.SplitSeq(names, ",") {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("use %s", strings.Join(known, " or "))
+		}
+	}
+	return nil
 }
 
 // Set implements [pflag.Value].
 func (o *overrule) Set(names string) error {
+	if err := o.check(names); err != nil {
+		return err
+	}
 	for name := range strings.SplitSeq(names, ",") {
 		switch {
-		case !o.accepts(name):
-			return fmt.Errorf("use %s", strings.Join(slices.Concat(o.listNames, o.checks), " or "))
 		case slices.Contains(o.checks, name):
 			*o.switches[name] = true
 		case name != "":

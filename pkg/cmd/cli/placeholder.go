@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
@@ -22,11 +23,11 @@ var placeholders = []struct {
 }{
 	{words: "--archive LOCATION", meaning: command.Textf("LOCATION is the folder or bucket of your backups, such as /mnt/backups or s3://my-bucket/etcd"), unless: "s3://BUCKET"},
 	{words: "--recipient KEY", meaning: command.Textf("KEY is your backups' public key (age1…); if you have none yet, this creates one: %s",
-		createKey), unless: " keygen "},
+		hint.CreateKey), unless: " keygen "},
 	{words: "--trusted-writer KEY", meaning: command.Textf("SIGN-KEY is the file that the backup was given with --sign-key, and KEY is the line that ssh-keygen prints, in quotes")},
 	{words: "--sign-key FILE", meaning: command.Textf("FILE is a private key made by keygen --signing; use the one that has signed this archive so far")},
 	{words: "--identity FILE", meaning: command.Textf("FILE is the file that agent install or keygen wrote when the backup was set up, such as archive-key.txt")},
-	{words: "--from MEMBER", meaning: command.Textf("MEMBER is a name from this list: %s", SeeMembers), unless: " list"},
+	{words: "--from MEMBER", meaning: command.Textf("MEMBER is a name from this list: %s", hint.SeeMembers), unless: " list"},
 	{words: "--out-dir DIR", meaning: command.Textf("DIR is any folder that does not exist yet, such as restored-2; to see which disk has space: df -h")},
 	{words: "--to-revision REVISION", meaning: command.Textf("REVISION is a number; to restore all of a snapshot or data directory, leave out --to-revision"), unless: " revision"},
 	{words: "--endpoints URL", meaning: command.Textf("each URL is a member's client address, such as https://10.0.0.1:2379")},

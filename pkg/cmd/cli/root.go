@@ -40,7 +40,7 @@ func NewRoot(s *Session, commands ...*cobra.Command) *cobra.Command {
 		Args:              OnlyCommands,
 		RunE:              func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
-			s.flags, s.HintFlags = c.Flags(), s.hintFlagsOf(c.Flags())
+			s.flags, s.syntax, s.HintFlags = c.Flags(), syntaxBelow(c.Root()), s.hintFlagsOf(c.Flags())
 			s.HintFlags.Typed, s.HintFlags.Trim = typed(c), s.trim
 			if err := refuseEmpty(c); err != nil {
 				return err

@@ -26,6 +26,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
@@ -61,6 +62,7 @@ type Session struct {
 
 	running *cobra.Command // nil until its line is accepted: before that, HintFlags.Typed may differ from it
 	flags   *pflag.FlagSet // of the command that runs
+	syntax  []syntax       // of all commands
 
 	modes map[*cobra.Command][]Mode // see Declare
 
@@ -318,9 +320,8 @@ var loadFailure = regexp.MustCompile(`error loading config file "([^"]*)": ([^\n
 type NoKubeconfigError struct{ error }
 
 func noKubeconfig(err error) error {
-	return WithHints(&NoKubeconfigError{err},
-		command.Textf("say where your kubeconfig is (/etc/kubernetes/admin.conf on a kubeadm control plane node): %s", rerun.Set("--kubeconfig", rerun.File)),
-		sshHint, orOnNodeHint, endpointsHint)
+	name := hint.Texts("say where your kubeconfig is (/etc/kubernetes/admin.conf on a kubeadm control plane node): %s", rerun.Set("--kubeconfig", rerun.File))
+	return WithHints(&NoKubeconfigError{err}, append(name, hint.WithoutAPIServer()...)...)
 }
 
 func wrongContext(wanted string, names []string) error {

@@ -63,27 +63,6 @@ func (f *ArchiveFlags) archive() source.Archive {
 	}
 }
 
-// ArchiveArgs returns the flags that make another command read the same archive.
-func ArchiveArgs(a source.Archive) (argv []string) {
-	for _, one := range []struct {
-		flag   string
-		values []string
-	}{
-		{"--archive", []string{a.Location}}, {"--archive-name", []string{a.Name}}, {"--timeline", []string{string(a.Timeline)}},
-		{"--store-ca", []string{a.CAFile}}, {"--identity", a.Identities}, {"--trusted-writer", a.Trusted},
-	} {
-		for _, value := range one.values {
-			if value != "" {
-				argv = append(argv, one.flag, value)
-			}
-		}
-	}
-	if a.Unprotected {
-		argv = append(argv, "--overrule", string(rerun.Unprotected))
-	}
-	return argv
-}
-
 // AddEtcd adds the running etcd to a source. If an archive is read in its place, spec and the hints name that one from
 // then on.
 func (s *Session) AddEtcd(spec *source.Spec, c *connect.Cluster, live past.Source) {

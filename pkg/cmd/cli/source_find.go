@@ -64,7 +64,7 @@ func (s *Session) UseArchive(spec *source.Spec, a source.Archive) {
 	}
 	given := a.AsGiven()
 	s.archiveFound = true
-	s.HintFlags.Archive = ArchiveArgs(source.Archive{Name: given.Name, CAFile: given.CAFile, Identities: given.Identities})
+	s.HintFlags.Archive = source.Archive{Name: given.Name, CAFile: given.CAFile, Identities: given.Identities}.Args()
 	if cmp.Or(given.Etcd, "main") != "main" {
 		s.HintFlags.Archive = append(s.HintFlags.Archive, "--etcd", given.Etcd)
 	}

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -50,14 +51,14 @@ func sudoHints(refusal *node.SudoError) (hints []command.Text) {
 	const addLine = "add this line with visudo on each node, with your user for USER, and remove it afterwards"
 	switch refusal.Cause {
 	case node.SudoNeedsPassword:
-		hints = append(Texts("run this in a terminal, without redirecting it, and type sudo's password: %s", SameAgain),
+		hints = append(hint.Texts("run this in a terminal, without redirecting it, and type sudo's password: %s", rerun.Same()),
 			command.Textf("or %s: USER ALL=(root) NOPASSWD: ALL", addLine))
 	case node.SudoWrongPassword:
-		hints = Texts("run this again, and type the password that your user has on that node: %s", SameAgain)
+		hints = hint.Texts("run this again, and type the password that your user has on that node: %s", rerun.Same())
 	case node.SudoNeedsTTY:
-		hints = Texts("%s: Defaults:USER !requiretty", addLine)
+		hints = hint.Texts("%s: Defaults:USER !requiretty", addLine)
 	case node.SudoNotAllowed:
-		hints = Texts("log in as root, or as a user who may run sh with sudo: %s", rerun.Set("--ssh", rerun.Login))
+		hints = hint.Texts("log in as root, or as a user who may run sh with sudo: %s", rerun.Set("--ssh", rerun.Login))
 	}
-	return append(hints, command.Textf("or run this on each node itself, as root: %s", OnANode))
+	return append(hints, command.Textf("or run this on each node itself, as root: %s", hint.OnANode))
 }

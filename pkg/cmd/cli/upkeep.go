@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -105,6 +106,16 @@ func (s *Session) ContextName() string {
 	}
 	return raw.CurrentContext
 }
+
+// Errors of commands that need an answer from etcd.
+var (
+	ErrNoVoter = hint.New("no voter answers", membersAreDown)
+	ErrLive    = hint.New("read through etcd", membersAreDown)
+)
+
+var membersAreDown = hint.Outcome.Choose(func(f hint.Failure) []command.Text {
+	return append(f.OfSilence(), command.Textf("see which members are down: %s", hint.SeeStatus))
+})
 
 // Unread returns why no member can be read. If all of them answer now, it gives the caller's reasons.
 func Unread(ctx context.Context, c *connect.Cluster, timeout time.Duration, reasons ...error) error {

@@ -100,7 +100,7 @@ func (o *healthOptions) adopt(recorded health.RecordedOptions) {
 func (o *healthOptions) unreadable(err error) error {
 	err = fmt.Errorf("replay %s: %w", command.Quote(o.replay), err)
 	if errors.Is(err, health.ErrNewerRecording) {
-		return cli.WithHint(err, "install the newest kubectl etcd, then run this again: %s", cli.SameAgain)
+		return cli.WithHint(err, "install the newest kubectl etcd, then run this again: %s", rerun.Same())
 	}
 	return cli.WithHint(err, "check that you named the right file; this writes a new one: %s", command.New(command.Nothing, "health", "--record", "FILE"))
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -213,7 +214,7 @@ func (v *visitor) explain(n *visited) cli.Fault {
 	}
 	fault := v.Explain(n.err, "")
 	if len(fault.Hints) == 0 {
-		fault.Hints = []string{cli.OnNodeHint.String()}
+		fault.Hints = []string{hint.LookOnNode.String()}
 	} else if !node.CannotRun(n.err) {
 		fault.Hints = append([]string{"on " + n.target.Name + ": " + fault.Hints[0]}, fault.Hints[1:]...)
 	}

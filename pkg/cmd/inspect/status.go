@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
@@ -335,7 +336,7 @@ func (o *statusOptions) hint(clusters []clusterStatus) {
 			one.HintFlags = o.HintFlagsFor(discover.Cluster{Namespace: c.Namespace, Name: c.Cluster})
 			hints := one.Explain(m.Err, cli.CommandName+" status").Hints
 			if len(hints) == 0 && c.Way != connect.OnNode {
-				hints = []string{cli.OnNodeHint.String()} // this works whatever the cause is
+				hints = []string{hint.LookOnNode.String()} // this works whatever the cause is
 			}
 			for _, hint := range hints {
 				o.Noticef("hint: %s", hint)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
@@ -139,7 +140,7 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 	plan, err := apply.Plan(ctx)
 	statusFails := s.kubernetes == nil && !o.OnNode && len(o.Endpoints) == 0 // it would need a kubeconfig
 	if errors.Is(err, rollout.ErrUnhealthy) && statusFails {
-		return cli.WithHints(err, cli.OnNodeHint, command.Textf("when it is fixed, run this again: %s", cli.SameAgain))
+		return cli.WithHints(err, hint.LookOnNode, command.Textf("when it is fixed, run this again: %s", rerun.Same()))
 	}
 	if err != nil {
 		return err
@@ -150,7 +151,7 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 	if !o.dryRun {
 		err := apply.Run(ctx, &plan, func() error { return o.Agreed(ctx, applyQuestion(plan), o.yes) })
 		if plan.Interrupted {
-			o.Noticef("%s", command.Textf("a restart that has begun goes on, and the members may differ now; to finish: %s", cli.SameAgain).With(o.HintFlags))
+			o.Noticef("%s", command.Textf("a restart that has begun goes on, and the members may differ now; to finish: %s", rerun.Same()).With(o.HintFlags))
 		}
 		if err != nil {
 			return err

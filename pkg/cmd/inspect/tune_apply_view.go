@@ -6,6 +6,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
 )
@@ -99,7 +100,7 @@ func viewApplied(s *render.Screen, plan rollout.Plan, flags command.Flags) {
 		cli.NothingChanged(s)
 	case len(plan.Remaining) > 0:
 		s.Say(2, s.State("not finished", render.Warn), render.Cell{Text: have, Tone: render.Strong})
-		s.Text(0, fmt.Sprintf("next: on %s, run as root: %s", plan.Remaining[0], render.Whole(cli.SameAgain.With(flags))), render.Strong)
+		s.Text(0, fmt.Sprintf("next: on %s, run as root: %s", plan.Remaining[0], render.Whole(rerun.Same().With(flags))), render.Strong)
 	case plan.NotKept != "":
 		s.Say(2, s.State("warning", render.Warn), render.Cell{Text: have, Tone: render.Strong})
 		harm, fix := "kubeadm upgrade would lose the values", "add them to"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -129,7 +130,7 @@ func (o *tuneOptions) printOwnersSteps(system distro.System, c discover.Cluster,
 	if err = errors.Join(err, rollout.CheckLimits(flags), rollout.CheckRoom(flags, overview)); err != nil {
 		return false, err
 	}
-	r := ownersRollout{Flags: flags, Patch: system.Patch(flags.Settings()), Next: system.TuneSteps(restarts, cli.SeeStatus.With(o.HintFlags))}
+	r := ownersRollout{Flags: flags, Patch: system.Patch(flags.Settings()), Next: system.TuneSteps(restarts, hint.SeeStatus.With(o.HintFlags))}
 	if _, set := flags.Quota(); set && system.Plain() && len(overview.Members) == 0 { // k3s and RKE2 do that when they start
 		r.Next = append(r.Next, command.Step{
 			ID: "disarm", Title: "Only if etcd was full: clear the alarm", Where: "on " + machines[0].Name(), On: []string{machines[0].Name()},

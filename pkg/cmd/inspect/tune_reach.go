@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -59,12 +60,12 @@ func (s *site) close(ctx context.Context) {
 
 var (
 	bySSH       = rerun.Set("--ssh", rerun.Login).Without("--endpoints", "--all-members", "--on-node", "--node-root")
-	orOnEachOne = command.Textf("or start on a control plane node, as root: %s", cli.OnANode)
+	orOnEachOne = command.Textf("or start on a control plane node, as root: %s", hint.OnANode)
 )
 
 // withoutKubernetes returns the hints for reaching the nodes without an API server. how begins the first.
 func (o *tuneOptions) withoutKubernetes(how string) []command.Text {
-	hints := cli.Texts("%s: %s", how, bySSH)
+	hints := hint.Texts("%s: %s", how, bySSH)
 	if o.onlyQuota() {
 		hints = append(hints, orOnEachOne)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -315,7 +316,7 @@ func viewRestarts(s *render.Screen, steps []tune.Step, flags command.Flags) {
 	for _, line := range restartLines(steps) {
 		s.Item(line, render.Plain)
 	}
-	s.Text(0, "note: the leader is last, and may change with each restart: "+render.Whole(cli.SeeStatus.With(flags)), render.Dim)
+	s.Text(0, "note: the leader is last, and may change with each restart: "+render.Whole(hint.SeeStatus.With(flags)), render.Dim)
 }
 
 // restartLines returns one line for all members that get the same settings in the same pass.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -113,7 +114,7 @@ func newAlarmRow(alarm etcd.Alarm, member string) alarmRow {
 	row := alarmRow{Alarm: alarm, Member: member}
 	switch alarm.Type {
 	case maintain.NoSpace:
-		row.Means = command.Textf("etcd accepts only reads and deletions until there is free space; see how to get it: %s", cli.SeeStatus)
+		row.Means = command.Textf("etcd accepts only reads and deletions until there is free space; see how to get it: %s", hint.SeeStatus)
 	case maintain.Corrupt:
 		row.Means = command.Textf("a member has different data; find it: %s", command.New(command.Cluster, "health", "--check", "H40", "--deep"))
 	}

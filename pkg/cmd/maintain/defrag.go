@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -199,9 +200,9 @@ func (o *defragOptions) resumeHints(err error, halfway bool) error {
 	}
 	rest := command.Textf("then defragment the remaining members: %s", command.New(command.Cluster, "defrag", "--auto"))
 	if o.plan.ByRule { // any other form of the same command would be left out as a dead end
-		rest = command.Textf("then run this again: %s", cli.SameAgain)
+		rest = command.Textf("then run this again: %s", rerun.Same())
 	}
-	return cli.WithHints(err, command.Textf("make sure that all members are healthy: %s", cli.SeeStatus), rest)
+	return cli.WithHints(err, command.Textf("make sure that all members are healthy: %s", hint.SeeStatus), rest)
 }
 
 // showEvent reports progress on stderr.

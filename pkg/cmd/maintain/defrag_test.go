@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -167,9 +168,10 @@ func TestNextStepAfterADefragmentation(t *testing.T) {
 // Hints fit the cause, and say what to write for their placeholders.
 func TestHintsAreComplete(t *testing.T) {
 	for want, err := range map[string]error{
-		"LOCATION is the folder or bucket":      store.ErrNoBase,
-		"agent install or keygen wrote":         store.ErrSealed,
-		"wait a moment":                         new(defragOptions).resumeHints(&maintain.StoppedError{Err: maintain.ErrUnready, Next: cli.Texts("wait a moment")[0]}, false),
+		"LOCATION is the folder or bucket": store.ErrNoBase,
+		"agent install or keygen wrote":    store.ErrSealed,
+		"wait a moment": new(defragOptions).resumeHints(&maintain.StoppedError{Err: maintain.ErrUnready,
+			Next: hint.Texts("wait a moment")[0]}, false),
 		"a new key can't open an existing back": store.ErrIdentity,
 	} {
 		s, _, _ := clitest.NewSession(nil)

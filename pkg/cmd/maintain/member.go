@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
@@ -152,7 +153,7 @@ func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, sources
 	}
 	// After a step is done, the error's own advice to run the command again may be wrong.
 	if stopped := new(maintain.StoppedError); err != nil && (len(report.Done) > 0 || !errors.As(err, &stopped)) {
-		err = cli.WithHint(err, "see which changes were made: %s", cli.SeeMembers)
+		err = cli.WithHint(err, "see which changes were made: %s", hint.SeeMembers)
 	}
 	return err
 }
@@ -216,7 +217,7 @@ func (o *memberChange) join(c *connect.Cluster, done *membership, node string) {
 	}
 	done.Environment, done.Promote = j.Environment(), j.Promote
 	if !plainYAML.MatchString(j.InitialCluster) {
-		o.Warn(warning.Advisory("a member's name or peer URL has unusual characters, so no steps for the manifest are printed; check them: %s", cli.SeeMembers))
+		o.Warn(warning.Advisory("a member's name or peer URL has unusual characters, so no steps for the manifest are printed; check them: %s", hint.SeeMembers))
 		return
 	}
 	if done.system = collect.System(c); done.system.Known() {

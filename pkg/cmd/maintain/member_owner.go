@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -120,7 +121,7 @@ func (o *memberChange) leaveToOwner(system distro.System, c discover.Cluster, pl
 		if err := o.printSteps(system, c, plan.Change); err != nil {
 			return err
 		}
-		hints = cli.Texts("follow the steps above")
+		hints = hint.Texts("follow the steps above")
 		inPlace := plan.Old != nil && plan.New != nil && *plan.Old == *plan.New
 		if system.Plain() && c.Name != "events" && inPlace {
 			hints = append(hints, command.Textf("or, if its machine still works, have it replaced there: %s", rerun.Set("--ssh", rerun.Login)))
@@ -167,7 +168,7 @@ func straysBeside(next distro.Machine, outsiders []health.ControlNode) (strays [
 }
 
 func (o *memberChange) printSteps(system distro.System, c discover.Cluster, change distro.Change) error {
-	change.At, change.Kube, change.List = time.Now(), o.KubeFlags(), cli.SeeMembers.With(o.HintFlags)
+	change.At, change.Kube, change.List = time.Now(), o.KubeFlags(), hint.SeeMembers.With(o.HintFlags)
 	change.Ours = rerun.Overrule(rerun.Owner).Without("--dry-run").With(o.HintFlags)
 	if system.Rancher() && change.Old != nil {
 		name := cmp.Or(change.Old.ID, change.Old.Member, *o.wish.Member)

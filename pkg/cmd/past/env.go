@@ -15,7 +15,6 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
@@ -44,7 +43,7 @@ func (o *objectOptions) env(ctx context.Context, cluster *connect.Cluster) (unde
 func (o *objectOptions) backupFlags(spec source.Spec) []string {
 	switch {
 	case spec.NamesArchive():
-		return cli.ArchiveArgs(spec.Archive)
+		return spec.Archive.Args()
 	case o.file != "":
 		return append([]string{"--from-file", o.file}, o.IdentityArgs()...)
 	}

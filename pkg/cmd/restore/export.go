@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -154,12 +155,12 @@ func (o *exportOptions) run(ctx context.Context, moment source.Moment) (err erro
 	}
 	archive := spec.Archive.AsGiven()
 	archive.Timeline = plan.Timeline.ID
-	again := append(cli.ArchiveArgs(archive), "--to-revision", fmt.Sprint(m.Moment.Revision))
+	again := append(archive.Args(), "--to-revision", fmt.Sprint(m.Moment.Revision))
 	system, steps := exportedSteps(ctx, o.file, m.RaisedTo != 0, again, o.now())
 	return o.Print(render.Object{Kind: "Export", Name: filepath.Base(o.file), Value: m}, func(s *render.Screen) {
 		o.view(s, plan, m.Written)
 		if !viewExportedSteps(s, system, steps) && m.RaisedTo == 0 { // or else it is meant for another tool
-			next := cli.RestoreCommand(o.file)
+			next := hint.Restore(o.file)
 			if m.Encrypted {
 				next.Args = append(next.Args, "--identity", "FILE")
 			}

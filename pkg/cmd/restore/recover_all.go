@@ -10,6 +10,8 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -113,17 +115,17 @@ func (o *recoverOptions) finish(result recover.Result, err error) error {
 	case errors.Is(err, recover.ErrReturned) && !errors.Is(err, recover.ErrNotReady):
 		return cli.WithHint(err, "remove the cause before you try again; to see whether all nodes work: %s", o.sameWay("status"))
 	case errors.Is(err, recover.ErrLate):
-		return cli.WithHint(err, "to go back to the old data now: %s", cli.SameAgain)
+		return cli.WithHint(err, "to go back to the old data now: %s", rerun.Same())
 	case err != nil:
 		return err
 	case result.GivenUp && !result.KeepsOldData:
 		o.Noticef("the rebuild was given up, and the control plane stays stopped; recover with --rebuild starts it over")
 		return o.printOutcome("givenUp")
 	case result.GivenUp:
-		o.Noticef("%s", command.Textf("the recovery was given up, and the old data is in place; see whether it works: %s", cli.SeeStatus).With(o.HintFlags))
+		o.Noticef("%s", command.Textf("the recovery was given up, and the old data is in place; see whether it works: %s", hint.SeeStatus).With(o.HintFlags))
 		return o.printOutcome("givenUp")
 	case result.Proof == nil: // the node that was to test it is gone
-		o.Warn(warning.Advisory("the nodes have finished, but no test of the result was seen; check it: %s", cli.SeeStatus))
+		o.Warn(warning.Advisory("the nodes have finished, but no test of the result was seen; check it: %s", hint.SeeStatus))
 		return cmp.Or[error](o.printOutcome("untested"), cli.ExitWith(cli.ExitFindings))
 	case result.KeepsOldData:
 		o.Noticef("%s", command.Textf("the old data is kept; to go back to it: %s", o.sameWay("undo")))

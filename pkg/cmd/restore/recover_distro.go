@@ -8,6 +8,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
@@ -52,7 +53,7 @@ func (o *recoverOptions) explainByHand(err error) error {
 	system, backup := byHand.System, o.backupArgs()
 	switch {
 	case o.onlyLooks || o.Back:
-		return cli.WithHint(err, "no recovery can have run there; to see what works: %s", cli.SeeStatus)
+		return cli.WithHint(err, "no recovery can have run there; to see what works: %s", hint.SeeStatus)
 	case backup == nil && (system.ID == distro.K0s || system.Manager.Managed):
 		return cli.WithHints(err, command.Textf("%s", system.Owner().Restore),
 			command.Textf("for the steps with a snapshot of etcd, name it: %s", rerun.Set("--from-file", rerun.File)))

@@ -27,7 +27,7 @@ func (o *recoverOptions) explainRefusal(err error, nodes []*recover.Remote) erro
 	case errors.As(err, &quota):
 		return o.withRaise(err, quota.Needed)
 	case errors.As(err, &missing):
-		return cli.WithHints(err, command.Textf("if its connection failed (see the warning above), fix that, and then run this again: %s", cli.SameAgain),
+		return cli.WithHints(err, command.Textf("if its connection failed (see the warning above), fix that, and then run this again: %s", rerun.Same()),
 			command.Textf("if you did not name it, add it to the nodes: %s", oneMore),
 			o.leaveOut(missing.Members))
 	case errors.Is(err, recover.ErrNoData): // without data, the nodes may not know all members
@@ -70,7 +70,7 @@ func (o *recoverOptions) withRaise(err error, needed int64) error {
 		raise = append(raise, "--ssh", strings.Join(o.ssh, ","))
 	}
 	return cli.WithHints(err, command.Textf("raise the quota first: %s", command.New(command.Nothing, raise...)),
-		command.Textf("then run this again: %s", cli.SameAgain))
+		command.Textf("then run this again: %s", rerun.Same()))
 }
 
 var undeleteInstead = command.Textf("to bring back only what was deleted: %s", command.New(command.Cluster, "undelete", "TYPE/NAME"))
@@ -81,7 +81,7 @@ func (o *recoverOptions) explainNode(err error) error {
 		return o.explainUnused(err)
 	}
 	if errors.As(err, new(*recover.DamagedError)) {
-		return cli.WithHints(err, command.Textf("run this on another control plane node: %s", cli.SameAgain),
+		return cli.WithHints(err, command.Textf("run this on another control plane node: %s", rerun.Same()),
 			command.Textf("if no node has its data, restore a backup: %s", command.New(command.Nothing, "recover", "FILE", "--on-node")))
 	}
 	if unknown, ok := errors.AsType[*recover.UnknownError](err); ok {
@@ -90,7 +90,7 @@ func (o *recoverOptions) explainNode(err error) error {
 	}
 	if silent, ok := errors.AsType[*recover.SilentError](err); ok {
 		return cli.WithHints(err,
-			command.Textf("switch it on, or open etcd's peer port on %s; then run this again here: %s", strings.Join(silent.Members, " and "), cli.SameAgain),
+			command.Textf("switch it on, or open etcd's peer port on %s; then run this again here: %s", strings.Join(silent.Members, " and "), rerun.Same()),
 			o.leaveOut(silent.Members),
 			command.Textf("to wait for it anyway: %s",
 				rerun.Set("--overrule", rerun.List(rerun.Each(append(slices.Clone(o.overrule), string(nodecheck.PeerPortKind)))...))))

@@ -127,7 +127,7 @@ func (o *recoverOptions) givenFiles() ([]rebuild.Candidate, error) {
 
 func (o *recoverOptions) openMachine(ctx context.Context) (*rebuild.Machine, error) {
 	if o.onNode && os.Geteuid() != 0 {
-		return nil, cli.WithHint(fmt.Errorf("%w: --rebuild with --on-node needs root", recover.ErrRefused), "become root, and run this again: %s", cli.SameAgain)
+		return nil, cli.WithHint(fmt.Errorf("%w: --rebuild with --on-node needs root", recover.ErrRefused), "become root, and run this again: %s", rerun.Same())
 	}
 	program, err := o.Builds().Load(ctx, o.NodeProgram(o.program), nil)
 	if err != nil {
@@ -198,11 +198,11 @@ func (o *recoverOptions) explainRebuild(err error) error {
 		refusal    *rebuild.Refusal
 		rejection  *rebuild.Rejection
 		unfinished *rebuild.UnfinishedError
-		again      = command.Textf("then run this again: %s", cli.SameAgain)
+		again      = command.Textf("then run this again: %s", rerun.Same())
 	)
 	switch {
 	case errors.As(err, new(*rebuild.ResultError)):
-		return cli.WithHint(err, "to see the result, run this again: %s", cli.SameAgain)
+		return cli.WithHint(err, "to see the result, run this again: %s", rerun.Same())
 	case errors.Is(err, context.Canceled):
 	case errors.As(err, &other) && other.UnderWay:
 		return cli.WithHints(err, command.Textf("to go on with that one: %s", o.sameMachine()), command.Textf("to give it up: %s", o.sameMachine("undo")))
@@ -224,7 +224,7 @@ func (o *recoverOptions) explainRebuild(err error) error {
 	case errors.Is(err, recover.ErrReturned):
 		return cli.WithHints(err, command.Textf("on the machine, find the cause in /var/log/pods, or in the kubelet's log: journalctl -u kubelet"), again)
 	case errors.As(err, &unfinished) && !errors.As(err, new(*nodecheck.ObstacleError)):
-		return cli.WithHint(err, "remove the cause, then run this again: %s", cli.SameAgain)
+		return cli.WithHint(err, "remove the cause, then run this again: %s", rerun.Same())
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
@@ -210,5 +211,5 @@ func (s *remains) agent(r *rebuild.Result, way []string) {
 		s.run(command.New(command.Nothing, reinstall...).String())
 	}
 	s.add("Check that backups are taken again. If you use the agent:")
-	s.run(cli.SeeAgents.With(command.Flags{Cluster: way}))
+	s.run(hint.SeeAgents.With(command.Flags{Cluster: way}))
 }

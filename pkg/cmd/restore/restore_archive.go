@@ -9,6 +9,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
@@ -49,7 +50,7 @@ func (f *momentFlags) parseMoment(s *cli.Session, now time.Time) (source.Moment,
 	case f.given() > 1:
 		return source.Moment{}, cli.AgainWithout(cli.Usagef(several), "--latest")
 	case f.toRevision < 0:
-		return source.Moment{}, cli.Usagef("--to-revision %d: use 1 or more", f.toRevision).Hint("choose a revision from this list: %s", cli.SeeBackups)
+		return source.Moment{}, cli.Usagef("--to-revision %d: use 1 or more", f.toRevision).Hint("choose a revision from this list: %s", hint.SeeBackups)
 	case f.toRevision > 0:
 		return source.AtRevision(f.toRevision), nil
 	case f.latest:

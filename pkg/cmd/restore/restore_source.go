@@ -111,7 +111,7 @@ func (o *restoreOptions) sourceArgs(from *source.Restorable, archive source.Arch
 	case o.fromDataDir != "":
 		argv = []string{"--from-data-dir", place(o.fromDataDir)}
 	default:
-		argv = cli.ArchiveArgs(archive)
+		argv = archive.Args()
 	}
 	if o.fromLogDir != "" {
 		argv = append(argv, "--from-wal-dir", place(o.fromLogDir))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -21,7 +22,7 @@ func viewFound(s *render.Screen, files []found, flags command.Flags) error {
 	if len(files) == 0 {
 		s.Line(render.Cell{Text: "no snapshot (*.db) in this folder"})
 		s.Line(render.Cell{Text: "take one:   " + command.New(command.Cluster, "backup").With(flags)})
-		s.Line(render.Cell{Text: "or name it: " + cli.RestoreCommand("FILE").String()})
+		s.Line(render.Cell{Text: "or name it: " + hint.Restore("FILE").String()})
 		return nil
 	}
 	table := render.Table{Columns: []render.Column{
@@ -58,7 +59,7 @@ func viewFound(s *render.Screen, files []found, flags command.Flags) error {
 	}
 	cli.SayHidden(s, s.Table(table))
 	s.Line()
-	all, one := cli.RestoreCommand(use), command.New(command.Nothing, "restore", "--from-file", use, "--data-dir", "DIR", "--member", "NAME")
+	all, one := hint.Restore(use), command.New(command.Nothing, "restore", "--from-file", use, "--data-dir", "DIR", "--member", "NAME")
 	all.Args, one.Args = append(all.Args, key...), append(one.Args, key...)
 	s.Line(render.Cell{Text: "one folder per member:"})
 	s.Line(render.Cell{Text: "  " + all.String(), Tone: render.Strong})

@@ -129,7 +129,10 @@ func checked(name string) string {
 }
 
 // With returns the line, quoted for a shell. If flags has no typed line, it returns only what to add.
-func (l Line) With(flags command.Flags) string {
+func (l Line) With(flags command.Flags) string { return command.Join(l.Argv(flags)) }
+
+// Argv returns the words of that line.
+func (l Line) Argv(flags command.Flags) []string {
 	typed := flags.Typed
 	if l.arguments != nil {
 		typed.Arguments = words(l.arguments)
@@ -147,13 +150,13 @@ func (l Line) With(flags command.Flags) string {
 	}
 	kept = slices.DeleteFunc(append(kept, l.added...), func(flag []string) bool { return otherValues && nameOf(flag, typed) == yes })
 	if len(typed.Command) == 0 {
-		return command.Join(slices.Concat(kept...))
+		return slices.Concat(kept...)
 	}
 	var rest []string // our flags must not come after "--"
 	if i := slices.Index(arguments, "--"); i >= 0 {
 		arguments, rest = arguments[:i], arguments[i:]
 	}
-	return command.Command{Args: slices.Concat(typed.Command, arguments, slices.Concat(kept...), rest)}.With(flags)
+	return command.Command{Args: slices.Concat(typed.Command, arguments, slices.Concat(kept...), rest)}.Argv(flags)
 }
 
 // String returns the corrections alone, because only With knows what the user typed.

@@ -15,15 +15,18 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 var (
 	// ErrHeld means that another command holds the lock.
-	ErrHeld = errors.New("etcd's members are locked")
+	ErrHeld = hint.New("etcd's members are locked",
+		hint.Obstacle.Say("wait until it has finished, or stop it; then run this again: %s", rerun.Same()))
 	// ErrLost means that the lock has expired, or that another command has taken it over.
-	ErrLost = errors.New("the lock that keeps other commands away has expired")
+	ErrLost = hint.New("the lock that keeps other commands away has expired", hint.Plain.Say("run this again: %s", rerun.Same()))
 )
 
 const (

@@ -13,12 +13,15 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 )
 
 // ErrNoData is for a recovery from the data of a node that has none.
-var ErrNoData = errors.New("this node has no data of etcd")
+var ErrNoData = hint.New("this node has no data of etcd",
+	hint.Obstacle.Say("start on a node that has data; if none has, restore a backup: %s", command.New(command.Nothing, "recover", "FILE", "--on-node")))
 
 // checksHostsOf returns the hosts in a flag with URLs.
 func checksHostsOf(host node.Host, part node.Part, flag string) (hosts []string) {

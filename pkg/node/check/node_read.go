@@ -2,7 +2,6 @@ package check
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -12,6 +11,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
@@ -20,7 +21,8 @@ import (
 )
 
 // ErrUnsupported is returned on nodes that neither kubeadm nor k3s has set up.
-var ErrUnsupported = errors.New("recover supports only control plane nodes that kubeadm or k3s has set up")
+var ErrUnsupported = hint.New("recover supports only control plane nodes that kubeadm or k3s has set up",
+	hint.Plain.Say("do the steps by hand: %s", command.New(command.Nothing, "help", "recovery-by-hand")))
 
 // ReadNode reads the control plane node whose disk is at root. It refuses one that this program can't stop and start.
 func ReadNode(root string) (*Node, error) {

@@ -1,14 +1,16 @@
 package check
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 )
 
 // ErrRefused means that a node can't take part. It wraps the reason, and nothing was stopped.
-var ErrRefused = errors.New("nothing was changed")
+var ErrRefused = hint.New("nothing was changed", hint.Refusal.Say("remove the cause, then run this again: %s", rerun.Same()))
 
 // ObstacleKind is a kind of [Obstacle]. Users type these names after --overrule, and journals store them.
 type ObstacleKind string

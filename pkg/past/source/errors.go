@@ -2,12 +2,13 @@ package source
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -15,15 +16,19 @@ import (
 
 var (
 	// ErrNoLocation means that an archive is needed, and the Spec has none.
-	ErrNoLocation = errors.New("--archive is missing: say where the archive is, in a folder or in object storage")
+	ErrNoLocation = hint.New("--archive is missing: say where the archive is, in a folder or in object storage",
+		hint.Input.Say("run this: %s", rerun.Set("--archive", rerun.Location)))
 	// ErrNoScratch means that the Spec names no folder for temporary files, and the user has no cache.
-	ErrNoScratch = errors.New("find a folder for scratch files")
+	ErrNoScratch = hint.New("find a folder for scratch files",
+		hint.Input.Say("choose a folder with free space: %s", rerun.Set("--scratch-dir", rerun.Dir)))
 	// ErrSigned means that it is not known which writer of a signed archive to trust.
-	ErrSigned = errors.New("this archive is signed: add --trusted-writer KEY, because somebody else may have written to it")
+	ErrSigned = hint.New("this archive is signed: add --trusted-writer KEY, because somebody else may have written to it",
+		hint.Input.Say("%s", hint.PassWriter).
+			And("%s", hint.OrReadUnprotected))
 	// ErrNoTimes means that a snapshot or a data directory has no Lease of Kubernetes to find a time with.
-	ErrNoTimes = errors.New("it has no Kubernetes Lease that shows the time")
+	ErrNoTimes = hint.New("it has no Kubernetes Lease that shows the time", hint.Input.Choose(waysWithoutTimes))
 	// ErrNoChanges means that an archive ends before the moment of a [History].
-	ErrNoChanges = errors.New("the archive has no changes after that time")
+	ErrNoChanges = hint.New("the archive has no changes after that time", hint.Input.Say("run this: %s", rerun.Without("--since", "--until")))
 )
 
 // MomentError means that a text can't be used as a moment.

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
@@ -19,19 +22,30 @@ import (
 
 var (
 	// ErrUnhealthy means that a member doesn't work, so no other one is restarted.
-	ErrUnhealthy = errors.New("all members must be healthy before one is restarted")
+	ErrUnhealthy = hint.New("all members must be healthy before one is restarted",
+		hint.Cause.Say("see what is wrong: %s", hint.SeeStatus).
+			And("when it is fixed, run this again: %s", rerun.Same()))
 	// ErrNodes means that the nodes are not those of etcd's members.
-	ErrNodes = errors.New("the node of each member is needed once")
+	ErrNodes = hint.New("the node of each member is needed once",
+		hint.Cause.Say("name each control plane node once: %s", rerun.Set("--ssh", rerun.Login)).
+			And("if a member's node is gone, see how to replace it: %s", hint.SeeStatus))
 	// ErrNoSpare means that etcd loses its quorum while a member restarts.
-	ErrNoSpare = errors.New("etcd would lose its quorum while a member restarts")
+	ErrNoSpare = hint.New("etcd would lose its quorum while a member restarts",
+		hint.Cause.Say("join a third control plane node first, then run this again: %s", rerun.Same()))
 	// ErrSingle is ErrNoSpare for the only member.
-	ErrSingle = fmt.Errorf("%w: it has only one, so Kubernetes' API would be down for about a minute", ErrNoSpare)
+	ErrSingle = hint.Wrap(fmt.Errorf("%w: it has only one, so Kubernetes' API would be down for about a minute", ErrNoSpare),
+		hint.Cause.Say("to restart it anyway: %s", rerun.Overrule(rerun.Outage)))
 	// ErrValue means that etcd would not work with a flag or a value.
-	ErrValue = errors.New("these settings can't be applied")
+	ErrValue = hint.New("these settings can't be applied",
+		hint.Cause.Say("nothing was changed; choose another flag or value: %s", rerun.Set("--set", rerun.Flag)))
 	// ErrManifest means that a manifest is not one that this package can change.
-	ErrManifest = errors.New("can't change etcd's manifest")
+	ErrManifest = hint.New("can't change etcd's manifest",
+		hint.Cause.Say("make the change by hand, one member at a time; this prints the suggested ones: %s",
+			command.New(command.Cluster, "tune", "--suggest", "-o", "patch")))
 	// ErrRolledBack means that a member didn't work with the new manifest, and got the old one back.
-	ErrRolledBack = errors.New("it has its old manifest again")
+	ErrRolledBack = hint.New("it has its old manifest again",
+		hint.Cause.Say("see whether all members work: %s", hint.SeeStatus).
+			And("if the member only needs longer to start: %s", rerun.Set("--give-up-after", rerun.Duration)))
 )
 
 // Step is the restart of one member.

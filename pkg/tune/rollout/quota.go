@@ -3,13 +3,14 @@ package rollout
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -18,7 +19,7 @@ import (
 const noSpace = "NOSPACE"
 
 // ErrNoWrite means that all members have the new quota, and that etcd was not seen to take a write.
-var ErrNoWrite = errors.New("all members have the new quota, but etcd takes no write")
+var ErrNoWrite = hint.New("all members have the new quota, but etcd takes no write", hint.Cause.Say("see what is wrong: %s", hint.SeeStatus))
 
 // QuotaError is [ErrValue] for a goal with which etcd would be full.
 type QuotaError struct {
@@ -28,6 +29,11 @@ type QuotaError struct {
 
 func (e *QuotaError) Error() string { return e.reason }
 func (e *QuotaError) Unwrap() error { return ErrValue }
+
+// Hint implements [hint.Error].
+func (e *QuotaError) Hint() hint.Hint {
+	return hint.Cause.Say("nothing was changed; choose a quota with room to grow: %s", rerun.Set("--set", rerun.From(&e.Enough)).Without("--unset"))
+}
 
 // Full reports whether etcd has the alarm NOSPACE, and so takes no writes.
 func Full(o etcd.Overview) bool {

@@ -16,6 +16,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -36,7 +38,9 @@ const (
 )
 
 // ErrUnreached means that a node doesn't answer. It may still be restarting its member.
-var ErrUnreached = errors.New("a control plane node can't be reached")
+var ErrUnreached = hint.New("a control plane node can't be reached",
+	hint.Cause.Say("the node finishes its restart by itself; when it can be reached, go on: %s", rerun.Same()).
+		And("if the node was restarted, and its etcd doesn't work, run there: cp %s /etc/kubernetes/manifests/etcd.yaml", command.Quote(OldManifest)))
 
 // Node is a control plane node, as it was at the last look.
 type Node struct {
