@@ -15,27 +15,29 @@ func (n *Node) agentStates(ctx context.Context, restored past.Source, replaced s
 	_, keys, _ := n.Encryption()
 	prefix := n.prefix().of(usualPrefix)
 	var err error
-	if s.Restored, err = ReadAgents(ctx, past.Decrypt(restored, keys), prefix); err != nil {
+	s.Restored, err = readAgents(ctx, past.Decrypt(restored, keys), prefix)
+	if err != nil {
 		return s
 	}
-	LookForPrograms(s.Restored, n.Name())
+	lookForPrograms(s.Restored, n.Name())
 	if data, done, err := openPinned(ctx, replaced); err == nil {
 		defer done()
-		if s.Latest, err = ReadAgents(ctx, past.Decrypt(data, keys), prefix); err == nil && (s.Latest != nil || !blank(ctx, replaced)) {
+		s.Latest, err = readAgents(ctx, past.Decrypt(data, keys), prefix)
+		if err == nil && (s.Latest != nil || !blank(ctx, replaced)) {
 			return s
 		}
 	}
-	s.Latest = AgentsFromLogs("/var/log/pods")
+	s.Latest = agentsFromLogs("/var/log/pods")
 	return s
 }
 
-// Trail returns what this node's data says about the cluster's archives.
-func (n *Node) Trail(ctx context.Context) (Trail, error) {
+// ownTrail returns what this node's data says about the cluster's archives.
+func (n *Node) ownTrail(ctx context.Context) (Trail, error) {
 	data, done, err := openPinned(ctx, database(n.DataDir))
 	if err != nil {
 		return Trail{}, err
 	}
 	defer done()
 	_, keys, _ := n.Encryption() // what can't be decrypted is reported as unread
-	return ReadTrail(ctx, past.Decrypt(data, keys), n.prefix().of(usualPrefix))
+	return readTrail(ctx, past.Decrypt(data, keys), n.prefix().of(usualPrefix))
 }

@@ -19,8 +19,8 @@ type AgentGap struct {
 	Install []string `json:"install,omitzero"`
 }
 
-// CompareAgents returns what the restored state lacks. An agent that is newer there than in the latest known state is no gap.
-func CompareAgents(s AgentStates) (gaps []AgentGap) {
+// compareAgents returns what the restored state lacks. An agent that is newer there than in the latest known state is no gap.
+func compareAgents(s AgentStates) (gaps []AgentGap) {
 	for _, latest := range s.Latest {
 		if !slices.ContainsFunc(s.Restored, latest.sameAs) {
 			gaps = append(gaps, missing(latest))

@@ -19,7 +19,7 @@ func AgentsIn(ctx context.Context, state past.Source) (found []Agent, ok bool) {
 	defer cancel()
 	prefix, err := past.FindPrefix(ctx, state)
 	if err == nil {
-		found, err = ReadAgents(ctx, state, prefix)
+		found, err = readAgents(ctx, state, prefix)
 	}
 	return found, err == nil
 }
@@ -31,7 +31,7 @@ func archivedAgents(ctx context.Context, spec source.Spec, waiting func(string))
 	waiting("looking for backup agents in the archive's newest state")
 	spec.Notice, spec.Etcd = nil, nil
 	state, err := source.Open(ctx, spec, source.Latest(), func(state *source.State) (err error) {
-		found, err = ReadAgents(ctx, state, state.Prefix)
+		found, err = readAgents(ctx, state, state.Prefix)
 		return err
 	})
 	if err == nil {
@@ -50,7 +50,7 @@ func (r Request) AgentGaps(ctx context.Context, backup *Review, left Look, archi
 			states.Latest = archived
 		}
 	}
-	return CompareAgents(states)
+	return compareAgents(states)
 }
 
 // WithAgents returns the proof, which may be nil, with the gaps that a plan has found. An archive may have shown it more
@@ -90,7 +90,7 @@ func GapsTo(ctx context.Context, from *source.Restorable, latest []Agent) []Agen
 	if !ok {
 		return nil
 	}
-	return CompareAgents(AgentStates{Restored: restored, Latest: latest})
+	return compareAgents(AgentStates{Restored: restored, Latest: latest})
 }
 
 // mayUndoDaemonSets reports whether the archive's newest state is worth reading. loss doesn't list the changes in another

@@ -28,7 +28,7 @@ import (
 // This part of the package finds what a restore does to the backup agents. Their DaemonSet and their Secrets are in etcd, so an
 // older state has older agents, or none.
 //
-// [ReadAgents] finds the agents in a state, and [CompareAgents] says what a restored state lacks, and how to get it back. Of a
+// [readAgents] finds the agents in a state, and [compareAgents] says what a restored state lacks, and how to get it back. Of a
 // Secret, they keep only the store's address and a short checksum.
 
 // The usual name and namespace of the agents. The name is also the label of all agents.
@@ -87,8 +87,8 @@ func (a Agent) ownSignKey() string {
 	return agent.SignSecret(a.Name)
 }
 
-// ReadAgents returns the agents in the newest revision of a state. prefix is that of all keys, with the last slash.
-func ReadAgents(ctx context.Context, state past.Source, prefix string) (found []Agent, err error) {
+// readAgents returns the agents in the newest revision of a state. prefix is that of all keys, with the last slash.
+func readAgents(ctx context.Context, state past.Source, prefix string) (found []Agent, err error) {
 	for _, resource := range []string{"daemonsets/", "deployments/"} {
 		from := prefix + resource
 		for kv, err := range state.Range(ctx, past.Span{From: from, End: clientv3.GetPrefixRangeEnd(from)}, 0) {
@@ -216,8 +216,8 @@ func (a *Agent) noteSecret(name string, stored past.KeyValue) {
 	}
 }
 
-// LookForPrograms records in each agent whether this machine, the node with a name, lacks its copy of the program.
-func LookForPrograms(all []Agent, node string) {
+// lookForPrograms records in each agent whether this machine, the node with a name, lacks its copy of the program.
+func lookForPrograms(all []Agent, node string) {
 	for i, a := range all {
 		if a.Program == "" || a.Node != "" && a.Node != node {
 			continue
@@ -228,9 +228,9 @@ func LookForPrograms(all []Agent, node string) {
 	}
 }
 
-// AgentsFromLogs returns the agents with the usual name whose pods have a log in the kubelet's folder. It is for a node that has
+// agentsFromLogs returns the agents with the usual name whose pods have a log in the kubelet's folder. It is for a node that has
 // lost its data.
-func AgentsFromLogs(folder string) (found []Agent) {
+func agentsFromLogs(folder string) (found []Agent) {
 	pods, _ := filepath.Glob(filepath.Join(folder, "*_"+usualName+"-?????_*")) // the pattern is valid
 	for _, pod := range pods {
 		namespace, _, _ := strings.Cut(filepath.Base(pod), "_")

@@ -21,7 +21,7 @@ func TestAgentsCompare(t *testing.T) {
 	client := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)
 	const secretKey, setKey = "/k/secrets/kube-system/" + usualName + "-store", "/k/daemonsets/kube-system/" + usualName
 	read := func() []Agent {
-		found, err := ReadAgents(t.Context(), past.Live{Client: client}, "/k/")
+		found, err := readAgents(t.Context(), past.Live{Client: client}, "/k/")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -66,7 +66,7 @@ func TestAgentsCompare(t *testing.T) {
 	etcdtest.Put(t, client.Raw(), setKey, "k8s:enc:kms:v2:x:")
 	encrypted := read()
 	pruned := slices.Clone(first)
-	LookForPrograms(pruned, "node0")
+	lookForPrograms(pruned, "node0")
 	logs := t.TempDir()
 	if err := os.Mkdir(filepath.Join(logs, "backup_"+usualName+"-x7k2p_1234"), 0o700); err != nil {
 		t.Fatal(err)
@@ -92,9 +92,9 @@ func TestAgentsCompare(t *testing.T) {
 		"keys for a server": {AgentStates{pasted, atMinIO}, "an earlier version of Secret", "https://minio.example/c/p --copy-credentials"},
 		"encrypted, there":  {AgentStates{encrypted, moved}, "", ""},
 		"encrypted, absent": {AgentStates{none, encrypted}, "no backup agents", "LOCATION"},
-		"only logs":         {AgentStates{none, AgentsFromLogs(logs)}, "no backup agents backup/" + usualName, "LOCATION --agent-namespace backup"},
+		"only logs":         {AgentStates{none, agentsFromLogs(logs)}, "no backup agents backup/" + usualName, "LOCATION --agent-namespace backup"},
 	} {
-		gaps := CompareAgents(test.AgentStates)
+		gaps := compareAgents(test.AgentStates)
 		if len(gaps) != min(len(test.says), 1) {
 			t.Errorf("%s: %+v", name, gaps)
 		}

@@ -20,19 +20,19 @@ import (
 type Trail struct {
 	Cluster string    // the UID of the namespace kube-system; empty if it can't be read
 	Time    time.Time // of the data, by the cluster's clock; zero if no Lease shows it
-	Writers []TrailWriter
+	Writers []trailWriter
 	Unread  bool // there is an agent whose settings can't be decrypted
 }
 
-// TrailWriter is an agent, with all that leads to its archive.
-type TrailWriter struct {
+// trailWriter is an agent, with all that leads to its archive.
+type trailWriter struct {
 	Template corev1.PodTemplateSpec
 	Env      map[string]string // of its Secret for the store; nil if that can't be read
 }
 
-// ReadTrail reads the newest revision of a state. It takes only the agents in kube-system: otherwise anyone who can create
+// readTrail reads the newest revision of a state. It takes only the agents in kube-system: otherwise anyone who can create
 // a Deployment could choose what is restored.
-func ReadTrail(ctx context.Context, state past.Source, prefix string) (t Trail, err error) {
+func readTrail(ctx context.Context, state past.Source, prefix string) (t Trail, err error) {
 	system, err := past.Get(ctx, state, prefix+"namespaces/"+usualNamespace, 0)
 	if err != nil {
 		return t, err
@@ -69,7 +69,7 @@ func (t *Trail) add(ctx context.Context, state past.Source, prefix string, store
 		t.Unread = true
 		return nil
 	}
-	w := TrailWriter{Template: set.Spec.Template}
+	w := trailWriter{Template: set.Spec.Template}
 	w.Template.Namespace = usualNamespace
 	kv, err := past.Get(ctx, state, prefix+"secrets/"+usualNamespace+"/"+agent.OptionsOf(w.Template.ObjectMeta, w.Template.Spec).EnvFrom, 0)
 	if secret, ok := decode[corev1.Secret](kv); ok {

@@ -18,7 +18,7 @@ func TestReadTrail(t *testing.T) {
 	client := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)
 	put := func(key string, value []byte) { etcdtest.Put(t, client.Raw(), "/k/"+key, string(value)) }
 	read := func() Trail {
-		trail, err := ReadTrail(t.Context(), past.Live{Client: client}, "/k/")
+		trail, err := readTrail(t.Context(), past.Live{Client: client}, "/k/")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -142,7 +142,7 @@ func (r *run) rescue(ctx context.Context) (err error) {
 
 // salvage proposes restoring everything in a data directory.
 func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
-	if err := os.Remove(r.SnapshotPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(r.snapshotPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if info, err := os.Stat(database(dir)); err == nil { // Salvage explains a missing file
@@ -150,10 +150,10 @@ func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
 			return fmt.Errorf("%w: %w", ErrRefused, err)
 		}
 	}
-	saved, err := restore.SalvageWithLog(ctx, dir, r.logOf(dir), 0, r.SnapshotPath())
+	saved, err := restore.SalvageWithLog(ctx, dir, r.logOf(dir), 0, r.snapshotPath())
 	for began := time.Now(); errors.Is(err, restore.ErrRunning) && time.Since(began) < r.limits.patience; { // a process loses its command line before its locks
 		r.say("waiting until the stopped etcd has released its database")
-		saved, err = restore.SalvageWithLog(ctx, dir, r.logOf(dir), 0, r.SnapshotPath())
+		saved, err = restore.SalvageWithLog(ctx, dir, r.logOf(dir), 0, r.snapshotPath())
 	}
 	if err != nil {
 		return err
@@ -161,7 +161,7 @@ func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
 	for _, w := range saved.Warnings() {
 		r.say("%s", warning.AdvisoryLine("%s", w))
 	}
-	file, err := snapshot.Open(ctx, r.SnapshotPath())
+	file, err := snapshot.Open(ctx, r.snapshotPath())
 	if err != nil {
 		return err
 	}
@@ -185,7 +185,7 @@ func (r *run) propose(ctx context.Context, file *snapshot.File, plan *Plan) erro
 	if plan.From = r.nameAmong(plan.Members); plan.From == "" {
 		return fmt.Errorf("%w: this node's %s is not among them", restore.ErrMembers, r.Member)
 	}
-	if file.Path != r.SnapshotPath() {
+	if file.Path != r.snapshotPath() {
 		if err := r.CheckFree(file.Size); err != nil {
 			return fmt.Errorf("%w: %w", ErrRefused, err)
 		}
@@ -194,12 +194,12 @@ func (r *run) propose(ctx context.Context, file *snapshot.File, plan *Plan) erro
 			return err
 		}
 		defer from.Close() //nolint:errcheck // only read
-		if err := save(ctx, from, r.SnapshotPath()); err != nil {
+		if err := save(ctx, from, r.snapshotPath()); err != nil {
 			return err
 		}
 	}
 	if plan.Undoes == "" && !r.OverrideOwner {
-		if err := r.checkOwner(ctx, r.SnapshotPath()); err != nil {
+		if err := r.checkOwner(ctx, r.snapshotPath()); err != nil {
 			return err
 		}
 	}
@@ -225,7 +225,7 @@ func (r *run) adopt(plan *Plan) error {
 	}
 	r.journal.State = State{Member: r.Member, Plan: plan, Floor: max(r.journal.State.Floor, r.journal.NewRevision), Bare: r.journal.State.empty()}
 	r.journal.NewRevision, r.journal.Events, r.journal.Strays = 0, nil, nil
-	r.journal.absent, r.journal.untold, r.journal.machines = nil, true, KeptMachines{}
+	r.journal.absent, r.journal.untold, r.journal.machines = nil, true, keptMachines{}
 	if plan.From != r.Member {
 		r.journal.leftOut = nil
 	}

@@ -64,7 +64,7 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 		return nil, errBlank
 	}
 	r := &Review{SHA256: file.SHA256, Revision: file.Contents.Revision, Lists: n.listsOf(ctx, file), EncryptedPods: n.encryptsPods(), Warnings: file.Warnings}
-	r.Members, r.Size = MemberLabels(ListedByBackup, r.Lists), restore.DatabaseSize(file, true)
+	r.Members, r.Size = memberLabels(ListedByBackup, r.Lists), restore.DatabaseSize(file, true)
 	data, err := past.OpenSnapshot(ctx, path)
 	if err != nil {
 		return nil, err

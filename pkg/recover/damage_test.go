@@ -95,7 +95,7 @@ func TestChangedBeforeSending(t *testing.T) {
 			t.Fatalf("node0 makes no plan:\n%s", &first.said)
 		}
 	}
-	if err := os.Rename(takeSnapshot(t, p.nodes[0].open()), p.nodes[0].SnapshotPath()); err != nil {
+	if err := os.Rename(takeSnapshot(t, p.nodes[0].open()), p.nodes[0].snapshotPath()); err != nil {
 		t.Fatal(err)
 	}
 	parts := []*process{first, p.nodes[1].recover(Options{}), p.nodes[2].recover(Options{})}

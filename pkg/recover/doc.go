@@ -1,11 +1,34 @@
 // Package recover restores a running control plane in place: on all its nodes, at the same time.
 //
-// [Run] is started on every control plane node, in any order. One node has the snapshot. The nodes find each other,
-// agree on a [Plan], and each follows the same table of steps, which depends only on what all nodes have recorded in
-// their journals. No node gives orders to another. So any process may be killed, and any machine restarted: when run
-// again, it resumes where it left off.
+// # Plan, then run
 //
-// docs/architecture.md has the protocol and its safety rule.
+// A [Request] says what to restore: a snapshot, a state of an archive, the data from before the last recovery (an undo), or
+// else the newest data that a node or a known archive has. There are two ways to carry it out:
+//
+//   - From another machine: [Reach] copies this program to the nodes, [PlanCluster] plans, and [ClusterPlan.Run] starts a job
+//     on each node and follows it. [ServeCaller] is the nodes' side.
+//   - On each node by itself: [Here] reads the node, [PlanNode] plans, and [NodePlan.Run] does its part.
+//
+// Planning stops nothing. It reports through [Progress], and returns a refusal as an error. The caller shows the plan, and
+// asks its Question. The same request later finds the recovery that it has started, and goes on with it.
+//
+// Package rebuild prepares a bare machine, and then runs a recovery of one node with the jobs of this package.
+//
+// # On the nodes
+//
+// Both ways end in [Worker.Work] on every control plane node, in any order. One node has the snapshot. The nodes find each
+// other, agree on a [Plan], and each follows the same table of steps, which depends only on what all nodes have recorded in
+// their journals. No node gives orders to another. So any process may be killed, and any machine restarted: when run
+// again, it resumes where it left off. docs/architecture.md has the protocol and its safety rule.
+//
+// # Where to read
+//
+//   - planning_*.go: the request, both plans, and the choice of the data (chooseData).
+//   - remote*.go: requests to nodes, and their jobs.
+//   - look.go, check.go and needs.go: what a node has, what a backup contains, and whether they fit.
+//   - plan.go and journal.go: the protocol (next), and what a node remembers. recover.go and steps.go take the steps.
+//   - members*.go: who takes part. machines*.go and agents*.go: the Nodes and backup agents that the restored state lacks.
+//   - correct.go and fence.go: changes to the restored state before an API server sees it. proof.go: the test at the end.
 //
 // # Limits of time
 //

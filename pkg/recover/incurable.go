@@ -52,11 +52,11 @@ func incurable(err error) bool {
 
 // causeAfter returns a node's [State.Cause] after it has tried a step. Without a time to give up after, a node waits for
 // a repair instead.
-func (r *run) causeAfter(step Step, before State, err error) string {
+func (r *run) causeAfter(step protocolStep, before State, err error) string {
 	switch {
-	case step == VoteBack && before.Cause == "" && r.cause(before.Plan) == nil: // its time is up
+	case step == stepVoteBack && before.Cause == "" && r.cause(before.Plan) == nil: // its time is up
 		return before.Trouble
-	case step == Wait, step >= VoteBack, step == StartEtcd && before.Vote == Back:
+	case step == stepWait, step >= stepVoteBack, step == stepStartEtcd && before.Vote == Back:
 		return before.Cause
 	case r.GiveUpAfter == 0 || !incurable(err):
 		r.since.incurable = time.Time{}
@@ -139,7 +139,7 @@ func (r *run) rejected(ctx context.Context, plan *Plan) error {
 	if len(plan.Members) == 1 {
 		return nil
 	}
-	for _, answer := range AskPeers(ctx, r.Runner(), r.PeerURLs...) {
+	for _, answer := range askPeers(ctx, r.Runner(), r.PeerURLs...) {
 		if answer.Rejected != "" {
 			return incurablef("the other members can't accept etcd's peer certificate: %s", answer.Rejected)
 		}

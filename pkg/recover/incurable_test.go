@@ -49,7 +49,7 @@ func TestIncurable(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), test.want.Error()+": "+test.says) {
 				t.Errorf("it ends with %v", err)
 			}
-			if left, _ := os.ReadDir(n.data()); exists(n.SnapshotPath()) || exists(n.fresh()) || !exists(database(n.DataDir)) {
+			if left, _ := os.ReadDir(n.data()); exists(n.snapshotPath()) || exists(n.fresh()) || !exists(database(n.DataDir)) {
 				t.Errorf("it leaves %v", left)
 			}
 		})

@@ -32,7 +32,7 @@ type Journal struct {
 	// formerName is the member's name in the old data, if the plan has another.
 	formerName string
 	// machines is what the recovery has done to them, as far as this node's old data shows.
-	machines KeptMachines
+	machines keptMachines
 }
 
 // journalFile is a journal as it is stored.
@@ -45,7 +45,7 @@ type journalFile struct {
 	Untold  bool              `json:"untold,omitempty"`
 	Former  string            `json:"formerName,omitempty"`
 
-	Machines KeptMachines `json:"machines,omitzero"`
+	Machines keptMachines `json:"machines,omitzero"`
 }
 
 // Event is a phase that a node reached.

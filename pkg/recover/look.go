@@ -45,8 +45,8 @@ type Look struct {
 	New      int64  `json:"newRevision,omitempty"` // revision at which that recovery's data began
 }
 
-// Reaches returns the revision that the node's data has at least, once its log is applied.
-func (l Look) Reaches() int64 { return l.Revision + l.Logged }
+// reaches returns the revision that the node's data has at least, once its log is applied.
+func (l Look) reaches() int64 { return l.Revision + l.Logged }
 
 // Look reads what is left on this node. It changes nothing. journal may be nil.
 func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
@@ -76,7 +76,7 @@ func (n *Node) Look(ctx context.Context, journal *Journal) (Look, error) {
 	}
 	data, err := snapshot.ReadDataDir(ctx, database(n.DataDir))
 	if l.Lists, l.Addresses = n.lists(ctx, data), nodecheck.OwnAddresses(); err == nil {
-		l.Members, l.Revision = MemberLabels(ListedByData, l.Lists), data.Revision
+		l.Members, l.Revision = memberLabels(ListedByData, l.Lists), data.Revision
 	}
 	if quota := nodecheck.QuotaOf(n.Runner()); quota.From != "" {
 		l.Quota = quota.Limit()

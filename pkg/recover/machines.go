@@ -20,9 +20,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-func (n *Node) machineStore(data Ranger, revision int64) MachineStore {
+func (n *Node) machineStore(data ranger, revision int64) machineStore {
 	_, keys, _ := n.Encryption() // what can't be decrypted is compared by its revisions
-	return MachineStore{Data: data, Revision: revision, Prefix: n.prefix().of(usualPrefix), Keys: keys}
+	return machineStore{Data: data, Revision: revision, Prefix: n.prefix().of(usualPrefix), Keys: keys}
 }
 
 // compareMachines returns the versions of today's kubelets, and the machines that have changed since some data. It gives up
@@ -47,35 +47,35 @@ func (n *Node) compareMachines(ctx context.Context, restored *past.Records) (kub
 	if err != nil || failed != nil || newest != revision && !writtenAfter(ctx, data, revision) {
 		return kubelets, unread()
 	}
-	backup, err := ReadMachines(ctx, n.machineStore(restored, 0))
-	today, failed := ReadMachines(ctx, n.machineStore(data, 0))
+	backup, err := readMachines(ctx, n.machineStore(restored, 0))
+	today, failed := readMachines(ctx, n.machineStore(data, 0))
 	if err != nil || failed != nil {
 		return kubelets, unread()
 	}
-	return kubelets, CompareMachines(backup, today, revision)
+	return kubelets, compareMachines(backup, today, revision)
 }
 
 // keepMachines carries today's machines over from the old data, which may be nil. Unless write is set, it only records
 // what another node has done.
 func (r *run) keepMachines(ctx context.Context, c corrector, plan *Plan, old *past.Records, write bool) error {
-	backup, err := ReadMachines(ctx, r.machineStore(newCluster{c.client}, c.restored)) // without any node's corrections
+	backup, err := readMachines(ctx, r.machineStore(newCluster{c.client}, c.restored)) // without any node's corrections
 	if errors.Is(err, rpctypes.ErrCompacted) {
 		return nil // Kubernetes has been running for minutes
 	}
 	if err != nil {
 		return err
 	}
-	recovery := MachineRecovery{Backup: backup, Revision: plan.Revision, Lost: plan.Lost}
+	recovery := machineRecovery{Backup: backup, Revision: plan.Revision, Lost: plan.Lost}
 	for _, m := range plan.Members {
 		recovery.Members = append(recovery.Members, m.Name)
 	}
 	if old != nil {
-		recovery.Today, err = ReadMachines(ctx, r.machineStore(old, 0))
+		recovery.Today, err = readMachines(ctx, r.machineStore(old, 0))
 		if err != nil {
 			return err
 		}
 	}
-	result, writes, err := KeepMachines(ctx, recovery)
+	result, writes, err := keepMachines(ctx, recovery)
 	if err != nil {
 		return err
 	}
@@ -100,11 +100,11 @@ func (r *run) keepMachines(ctx context.Context, c corrector, plan *Plan, old *pa
 // enrol makes this node a control plane node, if the restored state doesn't have it as one. k3s does that by itself when it
 // starts, and has no kubelet.conf.
 func (r *run) enrol(ctx context.Context, client *clientv3.Client) error {
-	name := NodeNameIn(filepath.Join(r.Kubernetes, "kubelet.conf"))
+	name := nodeNameIn(filepath.Join(r.Kubernetes, "kubelet.conf"))
 	if name == "" {
 		return nil
 	}
-	kv, err := Enrol(ctx, r.machineStore(newCluster{client}, 0), name, time.Now())
+	kv, err := enrol(ctx, r.machineStore(newCluster{client}, 0), name, time.Now())
 	if errors.Is(err, ErrEncryptedNodes) {
 		r.say("%s", warning.AdvisoryLine("%s is no control plane node in the restored state, and %s; afterwards, restart its kubelet, and run: %s",
 			name, err, command.Join([]string{"kubectl", "label", "node", name, discover.RoleLabels()[0] + "="})))
@@ -129,7 +129,7 @@ func (r *run) enrol(ctx context.Context, client *clientv3.Client) error {
 // newCluster reads the restored etcd.
 type newCluster struct{ client *clientv3.Client }
 
-// Range implements [Ranger].
+// Range implements [ranger].
 func (s newCluster) Range(ctx context.Context, span past.Span, revision int64) iter.Seq2[past.KeyValue, error] {
 	options := []clientv3.OpOption{clientv3.WithRange(span.End), clientv3.WithLimit(500), clientv3.WithRev(revision)}
 	if span.KeysOnly {

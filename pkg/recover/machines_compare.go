@@ -64,8 +64,8 @@ func (all MachineChanges) Among(members []string) MachineChanges {
 // NoNewerData is [MachineChanges.Unknown] if nothing says which machines there are today.
 const NoNewerData = "no newer data of this cluster can be read"
 
-// CompareMachines returns what has changed since a backup of a revision. today is nil if there is no newer data.
-func CompareMachines(backup, today *MachineState, revision int64) (all MachineChanges) {
+// compareMachines returns what has changed since a backup of a revision. today is nil if there is no newer data.
+func compareMachines(backup, today *machineState, revision int64) (all MachineChanges) {
 	if today == nil || today.cluster != backup.cluster && today.cluster != "" && backup.cluster != "" { // etcd has started empty
 		return MachineChanges{Unknown: NoNewerData}
 	}

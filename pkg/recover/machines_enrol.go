@@ -32,9 +32,9 @@ func isRole(key string) bool {
 	return slices.Contains(discover.RoleLabels(), key) || key == "node-role.kubernetes.io/etcd" || key == corev1.LabelNodeExcludeBalancers
 }
 
-// Enrol returns the Node of a control plane node, with the role's labels and taints as another one has them. Its ModRevision is
+// enrol returns the Node of a control plane node, with the role's labels and taints as another one has them. Its ModRevision is
 // that of the Node which it replaces, or 0. It is nil if the node has its role, or if no other one has.
-func Enrol(ctx context.Context, s MachineStore, name string, now time.Time) (*past.KeyValue, error) {
+func enrol(ctx context.Context, s machineStore, name string, now time.Time) (*past.KeyValue, error) {
 	own, err := s.get(ctx, s.Prefix+machinesNodeKeys+name)
 	n := machinesDecode[corev1.Node](s.plain(own))
 	if err != nil || hasRole(&n) || own.Value != nil && n.Name == "" {
@@ -83,8 +83,8 @@ func newNode(name string, other corev1.Node, now time.Time) (n corev1.Node) {
 	return n
 }
 
-// NodeNameIn returns the name of the Node for which a kubelet's kubeconfig has a certificate, or "" if it shows none.
-func NodeNameIn(kubeconfig string) string {
+// nodeNameIn returns the name of the Node for which a kubelet's kubeconfig has a certificate, or "" if it shows none.
+func nodeNameIn(kubeconfig string) string {
 	file, err := input.KubeconfigFile(kubeconfig)
 	if err != nil || clientcmd.ResolveLocalPaths(file) != nil {
 		return ""

@@ -13,27 +13,27 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// MachineRecovery is what decides about the machines.
-type MachineRecovery struct {
-	Backup   *MachineState
+// machineRecovery is what decides about the machines.
+type machineRecovery struct {
+	Backup   *machineState
 	Revision int64         // of the backup
-	Today    *MachineState // nil if there is no newer data
+	Today    *machineState // nil if there is no newer data
 	// Members are the names of the new cluster's members, and Lost those of the machines that are switched off.
 	Members, Lost []string
 }
 
-// KeptMachines is what a recovery does to the machines.
-type KeptMachines struct {
+// keptMachines is what a recovery does to the machines.
+type keptMachines struct {
 	MachineChanges
 	// Retired are the machines that are lost, or whose member is not in the new cluster.
 	Retired []string `json:"retired,omitempty"`
 }
 
-// KeepMachines returns the new values of keys in the restored state. A key without a value is deleted.
+// keepMachines returns the new values of keys in the restored state. A key without a value is deleted.
 //
 // The Lease of a kept Node is not among them: its kubelet writes that, which shows that it has reached the new cluster.
-func KeepMachines(ctx context.Context, r MachineRecovery) (result KeptMachines, writes map[string][]byte, err error) {
-	result.MachineChanges, writes = CompareMachines(r.Backup, r.Today, r.Revision).Among(r.Members), map[string][]byte{}
+func keepMachines(ctx context.Context, r machineRecovery) (result keptMachines, writes map[string][]byte, err error) {
+	result.MachineChanges, writes = compareMachines(r.Backup, r.Today, r.Revision).Among(r.Members), map[string][]byte{}
 	prefix, fates, all := r.Backup.store.Prefix, map[string]Fate{}, maps.Clone(r.Backup.machines)
 	for _, c := range result.Nodes {
 		fates[c.Node] = c.Fate
@@ -78,8 +78,8 @@ func KeepMachines(ctx context.Context, r MachineRecovery) (result KeptMachines, 
 }
 
 // withoutRange returns a Node of the backup, to which Kubernetes gives a new pod range. It is nil if the Node is encrypted:
-// [Enrol] then says how to register it.
-func (r MachineRecovery) withoutRange(ctx context.Context, name string) ([]byte, error) {
+// [enrol] then says how to register it.
+func (r machineRecovery) withoutRange(ctx context.Context, name string) ([]byte, error) {
 	stored, err := r.Backup.store.get(ctx, r.Backup.store.Prefix+machinesNodeKeys+name)
 	if err != nil || registry.EncryptionKey(stored.Value) != "" {
 		return nil, err
@@ -90,12 +90,12 @@ func (r MachineRecovery) withoutRange(ctx context.Context, name string) ([]byte,
 }
 
 // takesPart reports whether a machine has a member in the new cluster. m may be nil.
-func (r MachineRecovery) takesPart(name string, m *machine) bool {
+func (r machineRecovery) takesPart(name string, m *machine) bool {
 	return slices.Contains(r.Members, name) || m != nil && slices.Contains(r.Members, m.member)
 }
 
 // newerKeys returns the keys of a machine that are taken from today's state.
-func (r MachineRecovery) newerKeys(name string, fate Fate) (keys []string) {
+func (r machineRecovery) newerKeys(name string, fate Fate) (keys []string) {
 	now, kept := r.Today.machines[name], fate == MachineJoined || fate == MachineRejoined
 	if now == nil {
 		return nil
@@ -112,7 +112,7 @@ func (r MachineRecovery) newerKeys(name string, fate Fate) (keys []string) {
 }
 
 // carry adds today's values of keys to writes.
-func (r MachineRecovery) carry(ctx context.Context, keys []string, writes map[string][]byte) error {
+func (r machineRecovery) carry(ctx context.Context, keys []string, writes map[string][]byte) error {
 	today, backup := r.Today, r.Backup.store
 	for _, key := range keys {
 		now, err := today.store.get(ctx, key)

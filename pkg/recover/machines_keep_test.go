@@ -44,8 +44,8 @@ func (w *machinesWorld) clone() *machinesWorld {
 	return &machinesWorld{w.t, w.revision, maps.Clone(w.data), w.keys}
 }
 
-func (w *machinesWorld) store() MachineStore {
-	return MachineStore{Data: w, Prefix: prefix, Keys: w.keys}
+func (w *machinesWorld) store() machineStore {
+	return machineStore{Data: w, Prefix: prefix, Keys: w.keys}
 }
 
 func (w *machinesWorld) Range(_ context.Context, span past.Span, _ int64) iter.Seq2[past.KeyValue, error] {
@@ -76,8 +76,8 @@ func (w *machinesWorld) node(name string) corev1.Node {
 	return machinesDecode[corev1.Node](w.get(machinesNodeKeys + name))
 }
 
-func (w *machinesWorld) read() *MachineState {
-	s, err := ReadMachines(w.t.Context(), w.store())
+func (w *machinesWorld) read() *machineState {
+	s, err := readMachines(w.t.Context(), w.store())
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -115,8 +115,8 @@ func (w *machinesWorld) leave(name string) {
 }
 
 // backTo returns the state after a recovery.
-func (w *machinesWorld) backTo(backup *machinesWorld, members ...string) (*machinesWorld, KeptMachines) {
-	result, writes, err := KeepMachines(w.t.Context(), MachineRecovery{Backup: backup.read(), Revision: backup.revision, Today: w.read(), Members: members})
+func (w *machinesWorld) backTo(backup *machinesWorld, members ...string) (*machinesWorld, keptMachines) {
+	result, writes, err := keepMachines(w.t.Context(), machineRecovery{Backup: backup.read(), Revision: backup.revision, Today: w.read(), Members: members})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -273,7 +273,7 @@ func TestLostMachineKeepsOnlyItsNode(t *testing.T) {
 	w.join("a", true, 1, 1)
 	w.join("b", true, 2, 2)
 	w.join("podless", false, 3, 3)
-	result, writes, err := KeepMachines(t.Context(), MachineRecovery{Backup: w.read(), Members: []string{"of-a"}, Lost: []string{"podless"}})
+	result, writes, err := keepMachines(t.Context(), machineRecovery{Backup: w.read(), Members: []string{"of-a"}, Lost: []string{"podless"}})
 	if got := fmt.Sprint(result.Retired, writes); err != nil || got != "[b podless] map[/own/pods/kube-system/etcd-b:[]]" {
 		t.Errorf("%s, %v", got, err)
 	}
@@ -292,7 +292,7 @@ func TestEncryptedNodes(t *testing.T) {
 	if after, _ := w.backTo(backup); err != nil || !bytes.Equal(after.get(key), w.get(key)) {
 		t.Errorf("the Node is not kept as it was stored: %v", err)
 	}
-	if _, err := Enrol(t.Context(), w.store(), "b", time.Now()); !errors.Is(err, ErrEncryptedNodes) {
+	if _, err := enrol(t.Context(), w.store(), "b", time.Now()); !errors.Is(err, ErrEncryptedNodes) {
 		t.Errorf("a new Node: %v", err)
 	}
 }
@@ -302,7 +302,7 @@ func TestEnrol(t *testing.T) {
 	w.join("model", true, 1, 1)
 	w.join("unmarked", false, 2, 2)
 	for name, ranges := range map[string]int{"unmarked": 1, "missing": 0} {
-		kv, err := Enrol(t.Context(), w.store(), name, time.Now())
+		kv, err := enrol(t.Context(), w.store(), name, time.Now())
 		if err != nil || kv == nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -312,7 +312,7 @@ func TestEnrol(t *testing.T) {
 		if !marked || n.Name != name || n.UID == "" || len(n.Spec.PodCIDRs) != ranges || bytes.Contains(kv.Value, []byte("own-0")) {
 			t.Errorf("%s is %v", name, &n)
 		}
-		if again, err := Enrol(t.Context(), w.store(), name, time.Now()); again != nil || err != nil {
+		if again, err := enrol(t.Context(), w.store(), name, time.Now()); again != nil || err != nil {
 			t.Errorf("%s is written twice: %v", name, err)
 		}
 	}

@@ -21,8 +21,8 @@ import (
 // starts, and then without its role, its labels and its pod range. So a machine that has joined since the backup would
 // drop out, and its addresses would go to the next one.
 //
-// [ReadMachines] finds the machines in a state. [CompareMachines] says what has changed between two states, and [KeepMachines] returns the writes
-// that carry this over. [Enrol] is for a control plane node that neither state knows.
+// [readMachines] finds the machines in a state. [compareMachines] says what has changed between two states, and [keepMachines] returns the writes
+// that carry this over. [enrol] is for a control plane node that neither state knows.
 
 // The keys, below the API server's prefix.
 const (
@@ -34,21 +34,21 @@ const (
 	systemKey         = "namespaces/kube-system"
 )
 
-// Ranger is the part of [past.Source] that is used here.
-type Ranger interface {
+// ranger is the part of [past.Source] that is used here.
+type ranger interface {
 	Range(ctx context.Context, span past.Span, revision int64) iter.Seq2[past.KeyValue, error]
 }
 
-// MachineStore is a state of a cluster, as a node's API server would read it.
-type MachineStore struct {
-	Data     Ranger
+// machineStore is a state of a cluster, as a node's API server would read it.
+type machineStore struct {
+	Data     ranger
 	Revision int64  // at which it is read; 0 is the newest
 	Prefix   string // of all keys, with the last slash
 	Keys     registry.Keys
 }
 
 // each visits the keys in a folder, with their names.
-func (s MachineStore) each(ctx context.Context, folder string, keysOnly bool, visit func(name string, kv past.KeyValue)) error {
+func (s machineStore) each(ctx context.Context, folder string, keysOnly bool, visit func(name string, kv past.KeyValue)) error {
 	from := s.Prefix + folder
 	for kv, err := range s.Data.Range(ctx, past.Span{From: from, End: clientv3.GetPrefixRangeEnd(from), KeysOnly: keysOnly}, s.Revision) {
 		if err != nil {
@@ -60,14 +60,14 @@ func (s MachineStore) each(ctx context.Context, folder string, keysOnly bool, vi
 }
 
 // get returns a key, which has no value and no revisions if it doesn't exist.
-func (s MachineStore) get(ctx context.Context, key string) (past.KeyValue, error) {
+func (s machineStore) get(ctx context.Context, key string) (past.KeyValue, error) {
 	for kv, err := range s.Data.Range(ctx, past.Span{From: key, End: key + "\x00"}, s.Revision) {
 		return kv, err
 	}
 	return past.KeyValue{Key: key}, nil
 }
 
-func (s MachineStore) plain(kv past.KeyValue) []byte {
+func (s machineStore) plain(kv past.KeyValue) []byte {
 	if plain, ok := s.Keys.Decrypt(kv.Key, kv.Value); ok {
 		return plain
 	}
@@ -82,9 +82,9 @@ func machinesDecode[T corev1.Node | corev1.Pod | corev1.Namespace](value []byte)
 	return typed
 }
 
-// MachineState has the machines of a [MachineStore], but not their objects, which are large.
-type MachineState struct {
-	store    MachineStore
+// machineState has the machines of a [machineStore], but not their objects, which are large.
+type machineState struct {
+	store    machineStore
 	cluster  types.UID // of the namespace kube-system; empty if that can't be read
 	machines map[string]*machine
 }
@@ -101,13 +101,13 @@ type machine struct {
 	parts map[string]int64
 }
 
-// ReadMachines returns the machines in a state.
-func ReadMachines(ctx context.Context, store MachineStore) (*MachineState, error) {
+// readMachines returns the machines in a state.
+func readMachines(ctx context.Context, store machineStore) (*machineState, error) {
 	system, err := store.get(ctx, store.Prefix+systemKey)
 	if err != nil {
 		return nil, err
 	}
-	s := &MachineState{store: store, cluster: machinesDecode[corev1.Namespace](store.plain(system)).UID, machines: map[string]*machine{}}
+	s := &machineState{store: store, cluster: machinesDecode[corev1.Namespace](store.plain(system)).UID, machines: map[string]*machine{}}
 	err = errors.Join(
 		store.each(ctx, machinesNodeKeys, false, s.addNode),
 		store.each(ctx, machinesPodKeys, false, s.addMirrorPod),
@@ -128,7 +128,7 @@ func ReadMachines(ctx context.Context, store MachineStore) (*MachineState, error
 	return s, nil
 }
 
-func (s *MachineState) addNode(name string, kv past.KeyValue) {
+func (s *machineState) addNode(name string, kv past.KeyValue) {
 	n := machinesDecode[corev1.Node](s.store.plain(kv))
 	m := &machine{uid: n.UID, created: kv.CreateRevision, controlPlane: hasRole(&n), ranges: n.Spec.PodCIDRs, parts: map[string]int64{}}
 	if len(m.ranges) == 0 && n.Spec.PodCIDR != "" {
@@ -142,13 +142,13 @@ func (s *MachineState) addNode(name string, kv past.KeyValue) {
 	s.machines[name] = m
 }
 
-func (s *MachineState) addPart(node string, kv past.KeyValue) {
+func (s *machineState) addPart(node string, kv past.KeyValue) {
 	if m := s.machines[node]; m != nil {
 		m.parts[kv.Key] = kv.CreateRevision
 	}
 }
 
-func (s *MachineState) addMirrorPod(name string, kv past.KeyValue) {
+func (s *machineState) addMirrorPod(name string, kv past.KeyValue) {
 	value := s.store.plain(kv)
 	if !bytes.Contains(registry.Unpack(value), []byte(corev1.MirrorPodAnnotationKey)) { // decoding all would be slow
 		return

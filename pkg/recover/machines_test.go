@@ -57,7 +57,7 @@ func TestMachinesAreKept(t *testing.T) {
 	registerNode(t, client, "worker", "pool", "10.244.2.0/24")
 	takeSnapshot(t, client) // etcd commits first
 
-	needs, err := first.NeedsOf(t.Context(), snapshot)
+	needs, err := first.needsOf(t.Context(), snapshot)
 	if got := fmt.Sprint(needs.Machines.Nodes); err != nil || got != "[{former left } {node1 joined } {sold replaced sold} {worker joined }]" {
 		t.Errorf("the plan has %+v: %v", needs.Machines, err)
 	}
@@ -86,7 +86,7 @@ func TestMachinesAreKept(t *testing.T) {
 		put(t, n.Kubernetes, map[string]string{"kubelet.conf": user})
 		n.lose()
 	}
-	if needs, _ := first.NeedsOf(t.Context(), snapshot); needs.Machines.Unknown != NoNewerData {
+	if needs, _ := first.needsOf(t.Context(), snapshot); needs.Machines.Unknown != NoNewerData {
 		t.Errorf("without data, the plan has %+v", needs.Machines)
 	}
 	p.recover(Options{Snapshot: snapshot}, Options{})

@@ -23,21 +23,21 @@ const nodesLimit = 5 * time.Second
 
 // lists returns the members according to this node's etcd, data and manifest. data is nil if it can't be read.
 func (n *Node) lists(ctx context.Context, data *snapshot.DataDir) (lists []MemberList) {
-	for _, answer := range AskPeers(ctx, n.Runner(), n.PeerURLs[:min(1, len(n.PeerURLs))]...) {
+	for _, answer := range askPeers(ctx, n.Runner(), n.PeerURLs[:min(1, len(n.PeerURLs))]...) {
 		if len(answer.Members) > 0 {
 			lists = append(lists, MemberList{Source: ListedByEtcd, Members: answer.Members, Binding: true})
 		}
 	}
 	if data == nil {
-		return append(lists, ListOfManifest(n.Runner()))
+		return append(lists, listOfManifest(n.Runner()))
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, nodesLimit))
 	defer cancel()
-	own, nodes := StoredMembers(ListedByData, true, data.Members, data.Version), n.nodesIn(ctx, ListedByNodes, data.Database)
+	own, nodes := storedMembers(ListedByData, true, data.Members, data.Version), n.nodesIn(ctx, ListedByNodes, data.Database)
 	if n.Runner().Pod(node.Etcd) {
-		return append(lists, own, nodes, ListOfManifest(n.Runner()))
+		return append(lists, own, nodes, listOfManifest(n.Runner()))
 	}
-	return append(lists, own, ListOfManifest(n.Runner()), Hosting(nodes, own)) // last, because a Node doesn't name its member
+	return append(lists, own, listOfManifest(n.Runner()), hosting(nodes, own)) // last, because a Node doesn't name its member
 }
 
 // outsiders returns an obstacle for each API server that a recovery would leave running, because its node has no member.
@@ -58,7 +58,7 @@ func (n *Node) outsiders(ctx context.Context, data *snapshot.DataDir) (found []n
 		fix = "stop k3s, and start it again after the recovery: " + n.Runner().System().Stop()
 	}
 	_, port, _ := net.SplitHostPort(n.APIServer) // apiServerAddress has joined them
-	for _, name := range Outsiders(ctx, nodes, ListOf(ListedByData, true, data.Members), port) {
+	for _, name := range outsiders(ctx, nodes, ListOf(ListedByData, true, data.Members), port) {
 		found = append(found, nodecheck.Obstacle{Kind: nodecheck.LostKind, Member: name,
 			Problem: "it has no member of etcd, so the recovery would not stop its API server", Fix: fix})
 	}
@@ -67,9 +67,9 @@ func (n *Node) outsiders(ctx context.Context, data *snapshot.DataDir) (found []n
 
 // listsOf returns the members according to a backup.
 func (n *Node) listsOf(ctx context.Context, file *snapshot.File) []MemberList {
-	own, nodes := StoredMembers(ListedByBackup, false, file.Members, file.Version), n.nodesIn(ctx, ListedByBackupNodes, file.Path)
+	own, nodes := storedMembers(ListedByBackup, false, file.Members, file.Version), n.nodesIn(ctx, ListedByBackupNodes, file.Path)
 	if !n.Runner().Pod(node.Etcd) {
-		nodes = Hosting(nodes, own)
+		nodes = hosting(nodes, own)
 	}
 	return []MemberList{own, nodes}
 }
@@ -80,7 +80,7 @@ func (n *Node) nodesIn(ctx context.Context, source ListSource, path string) Memb
 		return MemberList{Source: source}
 	}
 	defer p.close()
-	return ListOfNodes(ctx, source, p.db, n.prefix().of(nodeKeys), cmp.Or(n.PeerURLs...))
+	return listOfNodes(ctx, source, p.db, n.prefix().of(nodeKeys), cmp.Or(n.PeerURLs...))
 }
 
 // chooseMembers gives a plan its members, and returns those that are left out.
@@ -95,19 +95,19 @@ func (r *run) chooseMembers(ctx context.Context, file *snapshot.File, plan *Plan
 	data, _ := snapshot.ReadDataDir(ctx, database(r.DataDir)) // it may be lost
 	own, backup := r.lists(ctx, data), r.listsOf(ctx, file)
 	if data == nil || data.Revision < plan.Revision { // otherwise the node knows better: one may have been replaced since
-		backup = BindMembers(backup)
+		backup = bindMembers(backup)
 	}
 	lists := slices.Concat(own, backup)
 	if plan.Members == nil {
-		chosen := MemberAlone(ctx, r.Runner(), lists, ListedMember{Name: r.Member, PeerURLs: r.PeerURLs}, r.Lost)
+		chosen := memberAlone(ctx, r.Runner(), lists, ListedMember{Name: r.Member, PeerURLs: r.PeerURLs}, r.Lost)
 		if len(chosen.Unknown) > 0 {
 			return nil, fmt.Errorf("%w: the name or the address of the member %s is not known", ErrRefused, strings.Join(chosen.Unknown, ", "))
 		}
-		plan.Members = MemberTargets(chosen.Planned)
+		plan.Members = memberTargets(chosen.Planned)
 	}
-	others := CompareMembers(lists, ListOfTargets(plan.Members), r.Lost, nil)
+	others := compareMembers(lists, listOfTargets(plan.Members), r.Lost, nil)
 	for _, o := range others {
-		name := NodeName(o.ListedMember, lists)
+		name := nodeName(o.ListedMember, lists)
 		named := slices.Contains(plan.Lost, name) || plan.has(name)
 		if o.Lost && !r.Runner().Pod(node.Etcd) && !named {
 			plan.Lost = append(slices.Clone(plan.Lost), name) // its kubelet is not waited for
@@ -122,7 +122,7 @@ func (j *Journal) oneCluster(ctx context.Context, sources []etcd.Source) error {
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
 	var (
-		planned = MemberLabels(ListedByData, []MemberList{{Source: ListedByData, Members: ListOfTargets(j.State.Plan.Members)}})
+		planned = memberLabels(ListedByData, []MemberList{{Source: ListedByData, Members: listOfTargets(j.State.Plan.Members)}})
 		cluster etcd.ID
 	)
 	for _, name := range planned {
@@ -143,7 +143,7 @@ func (j *Journal) oneCluster(ctx context.Context, sources []etcd.Source) error {
 			votes := m.Name != "" && !m.Learner
 			return j.Node.Kind == node.K3s && votes && !slices.Contains(planned, m.Name)
 		})
-		if has := MemberLabels(ListedByEtcd, []MemberList{ListOf(ListedByEtcd, true, listed)}); !slices.Equal(has, planned) {
+		if has := memberLabels(ListedByEtcd, []MemberList{ListOf(ListedByEtcd, true, listed)}); !slices.Equal(has, planned) {
 			return fmt.Errorf("%s has the members %s, not %s", name, strings.Join(has, ", "), strings.Join(planned, ", "))
 		}
 	}
@@ -156,7 +156,7 @@ func (j *Journal) oldMembers(ctx context.Context) (problems []string) {
 	if len(peers) == 0 {
 		return nil
 	}
-	answers := AskPeers(ctx, j.Node.Runner(), append(peers, j.Node.PeerURLs...)...)
+	answers := askPeers(ctx, j.Node.Runner(), append(peers, j.Node.PeerURLs...)...)
 	cluster := answers[cmp.Or(j.Node.PeerURLs...)].Cluster
 	for _, o := range j.leftOut {
 		if slices.ContainsFunc(o.PeerURLs, func(peer string) bool {

@@ -71,9 +71,9 @@ func (a PeerAnswers) Add(more PeerAnswers) {
 // askLimit is how long a peer may take. The kernel tries three times to connect in that time.
 const askLimit = 4 * time.Second
 
-// AskPeers asks peer URLs for their member lists, as this node's member would. Unlike the port for clients, that for peers
+// askPeers asks peer URLs for their member lists, as this node's member would. Unlike the port for clients, that for peers
 // answers without a quorum.
-func AskPeers(ctx context.Context, host node.Host, peers ...string) PeerAnswers {
+func askPeers(ctx context.Context, host node.Host, peers ...string) PeerAnswers {
 	file := func(flag string) string {
 		path, _ := host.File(node.Etcd, flag) // LoadTLS reports a missing one
 		return path
@@ -82,7 +82,7 @@ func AskPeers(ctx context.Context, host node.Host, peers ...string) PeerAnswers 
 	return AskPeersWith(ctx, config, peers...)
 }
 
-// AskPeersWith is [AskPeers] with a config that may be nil. Without a client certificate, it only finds out who answers.
+// AskPeersWith is [askPeers] with a config that may be nil. Without a client certificate, it only finds out who answers.
 func AskPeersWith(ctx context.Context, config *tls.Config, peers ...string) PeerAnswers {
 	var (
 		mu      sync.Mutex

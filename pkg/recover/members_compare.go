@@ -16,7 +16,7 @@ import (
 //
 // No source is enough by itself. etcd 3.5.12 stores no name for a member that has joined later
 // (etcd-io/etcd#19557), a restore by hand leaves "default" at localhost, and backups and manifests may be older than a
-// member. So a recovery collects a [MemberList] from each source, and [CompareMembers] says who is in a list but not in the plan.
+// member. So a recovery collects a [MemberList] from each source, and [compareMembers] says who is in a list but not in the plan.
 
 // ListedMember is a member as one source knows it. It has a name, peer URLs, or both.
 type ListedMember struct {
@@ -81,9 +81,9 @@ func ListOf(source ListSource, binding bool, listed []etcd.Member) MemberList {
 	return l
 }
 
-// StoredMembers is [ListOf] for a database of some version. etcd 3.5.12 stores neither the name nor the promotion of a member that has
+// storedMembers is [ListOf] for a database of some version. etcd 3.5.12 stores neither the name nor the promotion of a member that has
 // joined, so a learner without a name may have been a voter for years.
-func StoredMembers(source ListSource, binding bool, listed []etcd.Member, version string) MemberList {
+func storedMembers(source ListSource, binding bool, listed []etcd.Member, version string) MemberList {
 	l := ListOf(source, binding, listed)
 	for i, m := range l.Members {
 		l.Members[i].Learner = m.Learner && (m.Name != "" || !strings.HasPrefix(version, "3.5."))
@@ -91,8 +91,8 @@ func StoredMembers(source ListSource, binding bool, listed []etcd.Member, versio
 	return l
 }
 
-// BindMembers returns the lists of a backup as binding, for nodes that know no newer members.
-func BindMembers(lists []MemberList) []MemberList { return bound(lists, ListedByBackup) }
+// bindMembers returns the lists of a backup as binding, for nodes that know no newer members.
+func bindMembers(lists []MemberList) []MemberList { return bound(lists, ListedByBackup) }
 
 func bound(lists []MemberList, source ListSource) []MemberList {
 	lists = slices.Clone(lists)
@@ -102,8 +102,8 @@ func bound(lists []MemberList, source ListSource) []MemberList {
 	return lists
 }
 
-// MemberLabels returns the sorted labels of a source's members, with the names that the other lists know.
-func MemberLabels(source ListSource, lists []MemberList) (labels []string) {
+// memberLabels returns the sorted labels of a source's members, with the names that the other lists know.
+func memberLabels(source ListSource, lists []MemberList) (labels []string) {
 	for _, l := range lists {
 		for _, m := range l.Members {
 			if l.Source == source {
@@ -150,9 +150,9 @@ func (o OtherMember) String() string {
 	return o.Label()
 }
 
-// CompareMembers returns the members that are in a list, but not in the plan. answers are those of their peer URLs, and may be
+// compareMembers returns the members that are in a list, but not in the plan. answers are those of their peer URLs, and may be
 // nil.
-func CompareMembers(lists []MemberList, planned []ListedMember, lost []string, answers PeerAnswers) (others []OtherMember) {
+func compareMembers(lists []MemberList, planned []ListedMember, lost []string, answers PeerAnswers) (others []OtherMember) {
 	names := slices.Concat(answers.lists(), lists)
 	doubted := map[ListSource]bool{} // a binding list has a member that may be any of these Nodes
 	for _, nodes := range []bool{false, true} {
@@ -211,8 +211,8 @@ func union[T comparable](some, more []T) []T {
 	return all
 }
 
-// MissingMembers returns the sorted labels of the members without which a recovery must not begin.
-func MissingMembers(others []OtherMember) (labels []string) {
+// missingMembers returns the sorted labels of the members without which a recovery must not begin.
+func missingMembers(others []OtherMember) (labels []string) {
 	for _, o := range others {
 		if o.Missing() {
 			labels = append(labels, o.Label())
@@ -234,12 +234,12 @@ func PeerURLs(others []OtherMember, own []string) (urls []string) {
 	return urls
 }
 
-// MemberAlone returns the members of a new cluster for a node that can't log in to the others: itself, and all that would be
+// memberAlone returns the members of a new cluster for a node that can't log in to the others: itself, and all that would be
 // missing otherwise. Each of them has to take part.
-func MemberAlone(ctx context.Context, host node.Host, lists []MemberList, own ListedMember, lost []string) MemberChoice {
-	answers := AskPeers(ctx, host, PeerURLs(CompareMembers(lists, []ListedMember{own}, lost, nil), nodecheck.OwnAddresses())...)
+func memberAlone(ctx context.Context, host node.Host, lists []MemberList, own ListedMember, lost []string) memberChoice {
+	answers := askPeers(ctx, host, PeerURLs(compareMembers(lists, []ListedMember{own}, lost, nil), nodecheck.OwnAddresses())...)
 	planned, unknown := choose(lists, own, lost, answers)
-	c := MemberChoice{Planned: planned, Others: CompareMembers(lists, planned, lost, answers), Unknown: unknown}
+	c := memberChoice{Planned: planned, Others: compareMembers(lists, planned, lost, answers), Unknown: unknown}
 	for _, m := range planned[1:] {
 		if _, asked := answers[cmp.Or(m.PeerURLs...)]; asked && answers.of(m) == "" {
 			c.Silent = append(c.Silent, m.Name)
@@ -248,8 +248,8 @@ func MemberAlone(ctx context.Context, host node.Host, lists []MemberList, own Li
 	return c
 }
 
-// MemberChoice is who takes part in a recovery that one node plans.
-type MemberChoice struct {
+// memberChoice is who takes part in a recovery that one node plans.
+type memberChoice struct {
 	Planned []ListedMember
 	Others  []OtherMember
 	Unknown []string // they would have to take part, but no source has both name and address
@@ -258,7 +258,7 @@ type MemberChoice struct {
 
 func choose(lists []MemberList, own ListedMember, lost []string, answers PeerAnswers) (planned []ListedMember, unknown []string) {
 	planned = []ListedMember{own}
-	others := CompareMembers(lists, planned, lost, answers)
+	others := compareMembers(lists, planned, lost, answers)
 	if slices.ContainsFunc(others, func(o OtherMember) bool { return o.Moved && o.Binding }) {
 		// The node has a new address, so its manifest is newer than its data.
 		newer := slices.DeleteFunc(slices.Clone(lists), func(l MemberList) bool { return l.Source != ListedByManifest })
@@ -286,8 +286,8 @@ func bestURLs(o OtherMember, lists []MemberList, answers PeerAnswers) []string {
 	return o.PeerURLs[:1]
 }
 
-// LeftRunning finds that a recovery would leave an etcd running, although its member is lost or has moved.
-func LeftRunning(o OtherMember) (found nodecheck.Obstacle, runs bool) {
+// leftRunning finds that a recovery would leave an etcd running, although its member is lost or has moved.
+func leftRunning(o OtherMember) (found nodecheck.Obstacle, runs bool) {
 	at := strings.Join(o.Hosts(), " or ")
 	found = nodecheck.Obstacle{Kind: nodecheck.LostKind, Member: o.Label()}
 	if o.Moved {

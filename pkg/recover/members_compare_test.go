@@ -56,22 +56,22 @@ func TestMembersCompare(t *testing.T) {
 		"a stuck learner":           {lists: []MemberList{data("a=1 =2?"), list(ListedByNodes, false, "a=1 b=2")}, leftOut: "b (2)"},
 		"replaced since the backup": {lists: []MemberList{data("a=1"), list(ListedByBackup, false, "a=1 b=2")}, leftOut: "b (2)"},
 		"but it still runs":         {lists: []MemberList{data("a=1"), list(ListedByBackup, false, "a=1 b=2")}, answers: runs, missing: "b"},
-		"only the backup knows":     {lists: BindMembers([]MemberList{list(ListedByBackup, false, "a=1 b=2")}), missing: "b"},
+		"only the backup knows":     {lists: bindMembers([]MemberList{list(ListedByBackup, false, "a=1 b=2")}), missing: "b"},
 		"moved":                     {lists: []MemberList{data("a=2")}, leftOut: "a (2)"},
-		"a backup restored by hand": {lists: BindMembers([]MemberList{list(ListedByBackup, false, "default=localhost"), list(ListedByBackupNodes, false, "a b")}),
+		"a backup restored by hand": {lists: bindMembers([]MemberList{list(ListedByBackup, false, "default=localhost"), list(ListedByBackupNodes, false, "a b")}),
 			missing: "b"},
 		"the same, and newer data": {lists: []MemberList{data("a=1"), list(ListedByBackup, false, "default=localhost"), list(ListedByBackupNodes, false, "a b")},
 			leftOut: "b"},
 		"a Node that wasn't deleted": {lists: []MemberList{data("a=1"), list(ListedByNodes, false, "a=1 b=2")}, leftOut: "b (2)"},
 	} {
-		others := CompareMembers(test.lists, list(ListedByData, false, "a=1").Members, strings.Fields(test.lost), test.answers)
+		others := compareMembers(test.lists, list(ListedByData, false, "a=1").Members, strings.Fields(test.lost), test.answers)
 		var leftOut []string
 		for _, o := range others {
 			if !o.Missing() {
 				leftOut = append(leftOut, o.String())
 			}
 		}
-		if missing := strings.Join(MissingMembers(others), " "); missing != test.missing || strings.Join(leftOut, ", ") != test.leftOut {
+		if missing := strings.Join(missingMembers(others), " "); missing != test.missing || strings.Join(leftOut, ", ") != test.leftOut {
 			t.Errorf("%s: missing %q, left out %q", name, missing, leftOut)
 		}
 	}
@@ -81,8 +81,8 @@ func TestMembersCompare(t *testing.T) {
 func TestANamelessLearnerOf35MayBeAVoter(t *testing.T) {
 	stored := []etcd.Member{{Name: "a", PeerURLs: []string{peer("1")}}, {PeerURLs: []string{peer("2")}, Learner: true}}
 	for _, test := range []struct{ version, nodes, missing string }{{"3.5.0", "a=1 b=2", "b"}, {"3.5.0", "a=1", ""}, {"3.6.0", "a=1 b=2", ""}} {
-		lists := []MemberList{StoredMembers(ListedByData, true, stored, test.version), list(ListedByNodes, false, test.nodes)}
-		if missing := strings.Join(MissingMembers(CompareMembers(lists, list(ListedByData, false, "a=1").Members, nil, nil)), " "); missing != test.missing {
+		lists := []MemberList{storedMembers(ListedByData, true, stored, test.version), list(ListedByNodes, false, test.nodes)}
+		if missing := strings.Join(missingMembers(compareMembers(lists, list(ListedByData, false, "a=1").Members, nil, nil)), " "); missing != test.missing {
 			t.Errorf("%+v: missing %q", test, missing)
 		}
 	}
@@ -96,8 +96,8 @@ func TestAServerOfK3sThatHasMovedIsNotMissing(t *testing.T) {
 		{"=2", "b=2", "c-4567cdef=7", "b"},
 		{"=2 b-20240115=7", "b=2 b-20240115=7", "b-20240115=7", "b"},
 	} {
-		lists := BindMembers([]MemberList{list(ListedByBackup, false, test.stored), list(ListedByBackupNodes, false, test.nodes)})
-		if missing := strings.Join(MissingMembers(CompareMembers(lists, list(ListedByData, false, test.planned).Members, nil, nil)), " "); missing != test.missing {
+		lists := bindMembers([]MemberList{list(ListedByBackup, false, test.stored), list(ListedByBackupNodes, false, test.nodes)})
+		if missing := strings.Join(missingMembers(compareMembers(lists, list(ListedByData, false, test.planned).Members, nil, nil)), " "); missing != test.missing {
 			t.Errorf("%+v: missing %q", test, missing)
 		}
 	}

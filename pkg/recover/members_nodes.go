@@ -16,15 +16,15 @@ func listed(lists []MemberList, fits func(ListedMember) bool) bool {
 	return slices.ContainsFunc(lists, func(l MemberList) bool { return slices.ContainsFunc(l.Members, fits) })
 }
 
-// Hosting returns those of the Nodes that have the address of a member in the lists.
-func Hosting(nodes MemberList, lists ...MemberList) MemberList {
+// hosting returns those of the Nodes that have the address of a member in the lists.
+func hosting(nodes MemberList, lists ...MemberList) MemberList {
 	nodes.Members = slices.DeleteFunc(slices.Clone(nodes.Members), func(n ListedMember) bool { return !listed(lists, n.at) })
 	return nodes
 }
 
-// Unhosted returns the planned members, but for the first, that the node's data has at the address of no control plane
+// unhosted returns the planned members, but for the first, that the node's data has at the address of no control plane
 // Node. It returns none unless the first is at such an address: the members may have a network of their own.
-func Unhosted(planned []ListedMember, lists []MemberList) (names []string) {
+func unhosted(planned []ListedMember, lists []MemberList) (names []string) {
 	of := func(source ListSource) []MemberList {
 		return slices.DeleteFunc(slices.Clone(lists), func(l MemberList) bool { return l.Source != source })
 	}
@@ -36,8 +36,8 @@ func Unhosted(planned []ListedMember, lists []MemberList) (names []string) {
 	return names
 }
 
-// NodeName returns the name of a member's Node according to the lists of Nodes, or else the member's own.
-func NodeName(m ListedMember, lists []MemberList) string {
+// nodeName returns the name of a member's Node according to the lists of Nodes, or else the member's own.
+func nodeName(m ListedMember, lists []MemberList) string {
 	lists = slices.DeleteFunc(slices.Clone(lists), func(l MemberList) bool { return !l.Source.isNodes() })
 	if listed(lists, m.named) {
 		return m.Name
@@ -57,10 +57,10 @@ func withoutEnding(m ListedMember, lists []MemberList) ListedMember {
 	return m
 }
 
-// Outsiders returns the control plane Nodes without a member whose API server listens on a port. It returns none if
+// outsiders returns the control plane Nodes without a member whose API server listens on a port. It returns none if
 // each of them may have a member at another of its addresses, or if no member is at a Node's address: etcdutl's defaults
 // leave one member at localhost.
-func Outsiders(ctx context.Context, nodes, members MemberList, port string) (names []string) {
+func outsiders(ctx context.Context, nodes, members MemberList, port string) (names []string) {
 	var (
 		mu     sync.Mutex
 		asking sync.WaitGroup
@@ -75,7 +75,7 @@ func Outsiders(ctx context.Context, nodes, members MemberList, port string) (nam
 		})
 	}
 	asking.Wait()
-	if hosted := len(Hosting(members, nodes).Members); hosted == 0 || len(names) <= len(members.Members)-hosted {
+	if hosted := len(hosting(members, nodes).Members); hosted == 0 || len(names) <= len(members.Members)-hosted {
 		return nil
 	}
 	slices.Sort(names)

@@ -19,8 +19,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
-// ListOfManifest returns the members in --initial-cluster. kubeadm lists those that existed when the node joined.
-func ListOfManifest(host node.Host) MemberList {
+// listOfManifest returns the members in --initial-cluster. kubeadm lists those that existed when the node joined.
+func listOfManifest(host node.Host) MemberList {
 	l := MemberList{Source: ListedByManifest}
 	for entry := range strings.SplitSeq(host.Setting(node.Etcd, "initial-cluster"), ",") {
 		name, peer, ok := strings.Cut(entry, "=")
@@ -33,9 +33,9 @@ func ListOfManifest(host node.Host) MemberList {
 	return l
 }
 
-// ListOfNodes returns the control plane Nodes in a database, whose keys have a prefix. It has none if the database can't be
+// listOfNodes returns the control plane Nodes in a database, whose keys have a prefix. It has none if the database can't be
 // read to its end. kubeadm names a member after its Node. Their peer URLs get the scheme and the port of like.
-func ListOfNodes(ctx context.Context, source ListSource, db *snapshot.Database, prefix, like string) MemberList {
+func listOfNodes(ctx context.Context, source ListSource, db *snapshot.Database, prefix, like string) MemberList {
 	stored := map[string][]byte{}
 	err := db.Records(ctx, 0, db.Revision, func(r snapshot.Record, _ []byte) error {
 		if name, ok := bytes.CutPrefix(r.Key, []byte(prefix)); ok {
@@ -77,16 +77,16 @@ func decodeNode(value []byte) (n corev1.Node, ok bool) {
 	return n, ok
 }
 
-// ListOfTargets returns the members of a plan.
-func ListOfTargets(targets []restore.Target) (all []ListedMember) {
+// listOfTargets returns the members of a plan.
+func listOfTargets(targets []restore.Target) (all []ListedMember) {
 	for _, t := range targets {
 		all = append(all, ListedMember{Name: t.Name, PeerURLs: t.PeerURLs})
 	}
 	return all
 }
 
-// MemberTargets is the reverse of [ListOfTargets].
-func MemberTargets(all []ListedMember) (targets []restore.Target) {
+// memberTargets is the reverse of [listOfTargets].
+func memberTargets(all []ListedMember) (targets []restore.Target) {
 	for _, m := range all {
 		targets = append(targets, restore.Target{Name: m.Name, PeerURLs: m.PeerURLs})
 	}

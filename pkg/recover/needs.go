@@ -48,9 +48,9 @@ func (n *Node) Database(journal *Journal, old bool) string {
 	return database(n.DataDir)
 }
 
-// NeedsOf returns what a snapshot or a database on this node needs. It searches a large one only for some seconds: each
+// needsOf returns what a snapshot or a database on this node needs. It searches a large one only for some seconds: each
 // node checks everything again before it stops anything.
-func (n *Node) NeedsOf(ctx context.Context, path string) (Needs, error) {
+func (n *Node) needsOf(ctx context.Context, path string) (Needs, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return Needs{}, err
@@ -113,13 +113,13 @@ func restoredSize(ctx context.Context, path string) int64 {
 	return min(file.KeptSize(false), p.size)
 }
 
-// CheckSurvivor returns why a recovery with [Options.Survivor] would fail on this node. [Run] can read all of the data
+// checkSurvivor returns why a recovery with [Options.Survivor] would fail on this node. [takePart] can read all of the data
 // only after it has stopped the node's control plane.
-func (n *Node) CheckSurvivor(ctx context.Context, o Options) error {
+func (n *Node) checkSurvivor(ctx context.Context, o Options) error {
 	if err := n.checkQuorum(ctx, o.Members); err != nil {
 		return err
 	}
-	needs, err := n.NeedsOf(ctx, database(n.DataDir))
+	needs, err := n.needsOf(ctx, database(n.DataDir))
 	switch found := without(n.Lacks(needs), o.Overruled); {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%w: %w: %w", ErrRefused, nodecheck.ErrNoData, err)

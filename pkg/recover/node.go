@@ -48,7 +48,7 @@ func (n *Node) copiedAtStart(size int64) int64 {
 	}
 	room := 2 * size
 	_ = filepath.WalkDir(n.DataDir, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !strings.Contains(path, "/recover/received/") && path != n.SnapshotPath() {
+		if err == nil && !strings.Contains(path, "/recover/received/") && path != n.snapshotPath() {
 			if info, err := entry.Info(); err == nil { // a running etcd deletes old logs
 				room += info.Size()
 			}
@@ -77,8 +77,8 @@ func (n *Node) old() string   { return filepath.Join(n.data(), "old") }
 
 func database(dataDir string) string { return filepath.Join(dataDir, "member", "snap", "db") }
 
-// SnapshotPath is where the node keeps the snapshot to restore, at most until the recovery has ended.
-func (n *Node) SnapshotPath() string { return filepath.Join(n.data(), "snapshot.db") }
+// snapshotPath is where the node keeps the snapshot to restore, at most until the recovery has ended.
+func (n *Node) snapshotPath() string { return filepath.Join(n.data(), "snapshot.db") }
 
 func exists(path string) bool {
 	_, err := os.Lstat(path)

@@ -334,7 +334,7 @@ func TestCheckSurvivor(t *testing.T) {
 	check := func(key, value string, o Options) error {
 		server.Put(t, key, value)
 		server.Etcd.Server.Backend().ForceCommit()
-		return n.CheckSurvivor(t.Context(), o)
+		return n.checkSurvivor(t.Context(), o)
 	}
 	if err := check(secret, "{}", Options{}); err != nil {
 		t.Error(err)
@@ -343,11 +343,11 @@ func TestCheckSurvivor(t *testing.T) {
 	small.set(etcdPod, "--quota-backend-bytes=1000")
 	full := small.node()
 	full.DataDir, full.Health = n.DataDir, ""
-	if found, ok := errors.AsType[*nodecheck.ObstacleError](full.CheckSurvivor(t.Context(), Options{})); !ok || found.Obstacles[0].Kind != nodecheck.QuotaKind {
+	if found, ok := errors.AsType[*nodecheck.ObstacleError](full.checkSurvivor(t.Context(), Options{})); !ok || found.Obstacles[0].Kind != nodecheck.QuotaKind {
 		t.Errorf("over the quota: %v", found)
 	}
 	full.DataDir = t.TempDir()
-	if err := full.CheckSurvivor(t.Context(), Options{}); !errors.Is(err, nodecheck.ErrNoData) {
+	if err := full.checkSurvivor(t.Context(), Options{}); !errors.Is(err, nodecheck.ErrNoData) {
 		t.Errorf("without data: %v", err)
 	}
 	const managed = `{"kind":"Node","apiVersion":"v1","metadata":{"name":"node0","annotations":{"cluster.x-k8s.io/cluster-name":"prod"}}}`
@@ -429,7 +429,7 @@ func TestNeedsAndLoss(t *testing.T) {
 		t.Errorf("outside: %+v; resources (-want +got):\n%s", loss.Outside, diff)
 	}
 
-	needs, err := n.NeedsOf(t.Context(), then)
+	needs, err := n.needsOf(t.Context(), then)
 	if found := n.Lacks(needs); err != nil || len(found) != 1 || found[0].Kind != nodecheck.MissingKeyKind {
 		t.Errorf("without keys: %+v, %v", found, err)
 	}

@@ -88,7 +88,7 @@ func (r *run) checkOrigin(ctx context.Context, plan *Plan) error {
 	if plan.GivenUp {
 		return nil
 	}
-	origin := r.originOf(ctx, r.SnapshotPath(), plan.Survivor || plan.Undoes != "")
+	origin := r.originOf(ctx, r.snapshotPath(), plan.Survivor || plan.Undoes != "")
 	found := without(r.mismatches(ctx, origin), r.Overruled, plan.Overruled)
 	if len(found) == 0 {
 		return ctx.Err() // the data may have been read only in part

@@ -67,7 +67,7 @@ func TestOtherOrigin(t *testing.T) {
 		"its CA") {
 		t.Errorf("the review is %+v, %v", review, err)
 	}
-	needs, err := n.NeedsOf(t.Context(), file.Path)
+	needs, err := n.needsOf(t.Context(), file.Path)
 	var got []string
 	for _, o := range n.Lacks(needs) {
 		got = append(got, o.Member+" "+string(o.Kind))

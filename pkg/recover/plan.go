@@ -145,9 +145,9 @@ func (s State) UnderWay() bool { return s.Plan != nil && !s.finished() }
 // Undone reports whether the node has restored its old data by itself, because no API server answered.
 func (s State) Undone() bool { return s.Phase == Done && s.Plan != nil && s.Plan.GivenUp }
 
-// FailedToGiveUp reports whether the node has tried in vain to give up a recovery. plan is that recovery, or another
+// failedToGiveUp reports whether the node has tried in vain to give up a recovery. plan is that recovery, or another
 // attempt to give it up.
-func (s State) FailedToGiveUp(plan *Plan) bool {
+func (s State) failedToGiveUp(plan *Plan) bool {
 	return s.Phase == Returned && s.Plan.GivenUp && (plan.ID == s.Plan.Undoes || plan.GivenUp && plan.Undoes == s.Plan.Undoes)
 }
 
@@ -158,22 +158,22 @@ func (s State) sawForward() bool {
 	return s.Phase >= Answering || s.Phase >= Started && s.Vote == Back || s.undoes
 }
 
-// Step is what a node does next.
-type Step int
+// protocolStep is what a node does next.
+type protocolStep int
 
 // The steps. Each can be repeated.
 const (
-	Wait Step = iota
-	Prepare
-	Stop
-	StartEtcd
-	Serve
-	VoteForward
-	StartAPIServer
-	Finish
-	VoteBack // after the new etcd is stopped
-	Return   // to the old data
-	Rest
+	stepWait protocolStep = iota
+	stepPrepare
+	stepStop
+	stepStartEtcd
+	stepServe
+	stepVoteForward
+	stepStartAPIServer
+	stepFinish
+	stepVoteBack // after the new etcd is stopped
+	stepReturn   // to the old data
+	stepRest
 )
 
 // next returns a node's next step, based on what it knows about all nodes. There is no coordinator: each node follows
@@ -183,7 +183,7 @@ const (
 // the old one and recorded that it must not start by itself. It starts the old one again only after so many nodes have
 // stopped the new one for good that the others can't form a majority. If another node is further along, the conditions
 // that it had to wait for must have been met.
-func next(plan *Plan, me string, seen map[string]State, back bool) Step {
+func next(plan *Plan, me string, seen map[string]State, back bool) protocolStep {
 	own, majority := seen[me], len(plan.Members)/2+1
 	slowest, furthest := Done, Returned
 	forward, returning, returned, forwardForGood := 0, 0, false, false
@@ -206,32 +206,32 @@ func next(plan *Plan, me string, seen map[string]State, back bool) Step {
 	all := func(p Phase) bool { return slowest >= p || furthest > p }
 	switch {
 	case own.finished():
-		return Rest
+		return stepRest
 	case returned, returning > len(plan.Members)-majority, own.Vote == Back && own.Phase < Stopped:
-		return Return
+		return stepReturn
 	case forwardForGood:
 	case own.Vote == Back:
-		return Wait
+		return stepWait
 	case own.Vote == None && (back || returning > 0):
-		return VoteBack
+		return stepVoteBack
 	}
 	switch {
 	case own.Phase == Joined && slowest >= Joined: // wait for all nodes, because the new revision depends on what each knows
-		return Prepare
+		return stepPrepare
 	case own.Phase == Prepared && all(Prepared):
-		return Stop
+		return stepStop
 	case own.Phase == Stopped && all(Stopped):
-		return StartEtcd
+		return stepStartEtcd
 	case own.Phase == Started:
-		return Serve
+		return stepServe
 	case own.Phase == Serving && forwardForGood:
-		return StartAPIServer
+		return stepStartAPIServer
 	case own.Phase == Serving && own.Vote == None:
-		return VoteForward
+		return stepVoteForward
 	case own.Phase == Answering:
-		return Finish
+		return stepFinish
 	}
-	return Wait
+	return stepWait
 }
 
 // withLost adds a vote against the plan for each node that has been switched off since the recovery began, if the other

@@ -40,37 +40,37 @@ func (w *world) count(etcd string) (n int) {
 }
 
 // act runs a node's next step. If the process dies, the step is done but not recorded.
-func (w *world) act(i int, back, dies bool) Step {
+func (w *world) act(i int, back, dies bool) protocolStep {
 	own := w.journal[i]
 	w.seen[i][own.Member] = own
 	step := next(w.plan, own.Member, w.seen[i], back)
 	switch step {
-	case Wait, Rest:
+	case stepWait, stepRest:
 		return step
-	case Prepare:
+	case stepPrepare:
 		own.Phase = Prepared
-	case Stop:
+	case stepStop:
 		w.etcd[i], own.Phase = "", Stopped
-	case StartEtcd:
+	case stepStartEtcd:
 		w.etcd[i], own.Phase = "new", Started
-	case Serve:
+	case stepServe:
 		w.etcd[i] = "new" // a process that died may have stopped it to vote
 		if w.count("new") <= len(w.etcd)/2 {
-			return Wait
+			return stepWait
 		}
 		own.Phase = Serving
-	case VoteForward:
+	case stepVoteForward:
 		own.Vote = Forward
-	case StartAPIServer:
+	case stepStartAPIServer:
 		w.api[i], own.Phase = true, Answering
-	case Finish:
+	case stepFinish:
 		own.Phase = Done
-	case VoteBack:
+	case stepVoteBack:
 		if own.Phase >= Stopped {
 			w.etcd[i] = ""
 		}
 		own.Phase, own.Vote = min(own.Phase, Stopped), Back
-	case Return:
+	case stepReturn:
 		w.etcd[i], own.Phase, own.Vote = "old", Returned, Back
 	}
 	w.log = append(w.log, fmt.Sprintf("%s: step %d from %s, dies %t", own.Member, step, w.journal[i].Phase, dies))
@@ -164,26 +164,26 @@ func TestNext(t *testing.T) {
 		name string
 		seen map[string]State
 		back bool
-		want Step
+		want protocolStep
 	}{
-		{"alone", at(Joined), false, Wait},
-		{"all are there", at(Joined, Joined, Joined), false, Prepare},
-		{"one can't be seen, others are further", at(Joined, Prepared), false, Wait},
-		{"one has not prepared", at(Prepared, Prepared, Joined), false, Wait},
-		{"all have prepared", at(Prepared, Prepared, Prepared), false, Stop},
-		{"one has not stopped", at(Stopped, Stopped, Prepared), false, Wait},
-		{"all have stopped", at(Stopped, Stopped, Stopped), false, StartEtcd},
-		{"one has started: all had stopped", at(Stopped, Started), false, StartEtcd},
-		{"etcd has a quorum", at(Serving, Started, Started), false, VoteForward},
-		{"one vote", vote(at(Serving, Serving, Serving), Forward), false, Wait},
-		{"two votes", vote(at(Serving, Serving, Serving), Forward, Forward), false, StartAPIServer},
-		{"too late to give up", vote(at(Serving, Serving, Serving), None, Forward, Forward), true, StartAPIServer},
-		{"it gives up", at(Stopped, Stopped, Prepared), true, VoteBack},
-		{"another gives up", vote(at(Stopped, Stopped, Stopped), None, Back), false, VoteBack},
-		{"only this one gave up", vote(at(Stopped, Stopped, Stopped), Back), false, Wait},
-		{"a majority gave up", vote(at(Stopped, Stopped, Stopped), Back, Back), false, Return},
-		{"outvoted", vote(at(Stopped, Serving, Serving), Back, Forward, Forward), false, StartEtcd},
-		{"it gave up before it stopped anything", vote(at(Prepared), Back), false, Return},
+		{"alone", at(Joined), false, stepWait},
+		{"all are there", at(Joined, Joined, Joined), false, stepPrepare},
+		{"one can't be seen, others are further", at(Joined, Prepared), false, stepWait},
+		{"one has not prepared", at(Prepared, Prepared, Joined), false, stepWait},
+		{"all have prepared", at(Prepared, Prepared, Prepared), false, stepStop},
+		{"one has not stopped", at(Stopped, Stopped, Prepared), false, stepWait},
+		{"all have stopped", at(Stopped, Stopped, Stopped), false, stepStartEtcd},
+		{"one has started: all had stopped", at(Stopped, Started), false, stepStartEtcd},
+		{"etcd has a quorum", at(Serving, Started, Started), false, stepVoteForward},
+		{"one vote", vote(at(Serving, Serving, Serving), Forward), false, stepWait},
+		{"two votes", vote(at(Serving, Serving, Serving), Forward, Forward), false, stepStartAPIServer},
+		{"too late to give up", vote(at(Serving, Serving, Serving), None, Forward, Forward), true, stepStartAPIServer},
+		{"it gives up", at(Stopped, Stopped, Prepared), true, stepVoteBack},
+		{"another gives up", vote(at(Stopped, Stopped, Stopped), None, Back), false, stepVoteBack},
+		{"only this one gave up", vote(at(Stopped, Stopped, Stopped), Back), false, stepWait},
+		{"a majority gave up", vote(at(Stopped, Stopped, Stopped), Back, Back), false, stepReturn},
+		{"outvoted", vote(at(Stopped, Serving, Serving), Back, Forward, Forward), false, stepStartEtcd},
+		{"it gave up before it stopped anything", vote(at(Prepared), Back), false, stepReturn},
 	} {
 		if got := next(plan, "node0", test.seen, test.back); got != test.want {
 			t.Errorf("%s: step %d, want %d", test.name, got, test.want)
@@ -214,16 +214,16 @@ func TestWithLost(t *testing.T) {
 	plan := &Plan{ID: "id", Members: []restore.Target{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
 	for name, test := range map[string]struct {
 		seen map[string]State
-		want Step
+		want protocolStep
 	}{
-		"no node may start":      {map[string]State{"a": {Phase: Stopped}, "b": {Phase: Stopped}}, VoteBack},
-		"two can finish":         {map[string]State{"a": {Phase: Stopped}, "b": {Phase: Started}}, StartEtcd},
-		"the votes are split":    {map[string]State{"a": {Phase: Stopped, Vote: Back}, "b": {Phase: Serving, Vote: Forward}}, Return},
-		"the new data is in use": {map[string]State{"a": {Phase: Stopped, Vote: Back}, "b": {Phase: Answering, Vote: Forward}}, StartEtcd},
-		"a was outvoted":         {map[string]State{"a": {Phase: Started, Vote: Back}, "b": {Phase: Serving, Vote: Forward}}, Serve},
-		"b has begun to undo it": {map[string]State{"a": {Phase: Stopped, Vote: Back}, "b": {Phase: Serving, Vote: Forward, undoes: true}}, StartEtcd},
-		"b has not been heard":   {map[string]State{"a": {Phase: Stopped, Vote: Back}}, Wait},
-		"c answers after all":    {map[string]State{"a": {Phase: Stopped}, "b": {Phase: Stopped}, "c": {Phase: Stopped}}, StartEtcd},
+		"no node may start":      {map[string]State{"a": {Phase: Stopped}, "b": {Phase: Stopped}}, stepVoteBack},
+		"two can finish":         {map[string]State{"a": {Phase: Stopped}, "b": {Phase: Started}}, stepStartEtcd},
+		"the votes are split":    {map[string]State{"a": {Phase: Stopped, Vote: Back}, "b": {Phase: Serving, Vote: Forward}}, stepReturn},
+		"the new data is in use": {map[string]State{"a": {Phase: Stopped, Vote: Back}, "b": {Phase: Answering, Vote: Forward}}, stepStartEtcd},
+		"a was outvoted":         {map[string]State{"a": {Phase: Started, Vote: Back}, "b": {Phase: Serving, Vote: Forward}}, stepServe},
+		"b has begun to undo it": {map[string]State{"a": {Phase: Stopped, Vote: Back}, "b": {Phase: Serving, Vote: Forward, undoes: true}}, stepStartEtcd},
+		"b has not been heard":   {map[string]State{"a": {Phase: Stopped, Vote: Back}}, stepWait},
+		"c answers after all":    {map[string]State{"a": {Phase: Stopped}, "b": {Phase: Stopped}, "c": {Phase: Stopped}}, stepStartEtcd},
 	} {
 		for member, s := range test.seen {
 			s.Member, s.Plan = member, plan
@@ -234,7 +234,7 @@ func TestWithLost(t *testing.T) {
 		}
 	}
 	outvoted := map[string]State{"a": {Member: "a", Plan: plan, Phase: Started, Vote: Back}}
-	if got := next(plan, "a", withLost(plan, outvoted, []string{"b", "c"}), false); got != Return {
+	if got := next(plan, "a", withLost(plan, outvoted, []string{"b", "c"}), false); got != stepReturn {
 		t.Errorf("without b either, there is no quorum to wait for: step %d", got)
 	}
 }

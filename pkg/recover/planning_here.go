@@ -71,7 +71,7 @@ func PlanNode(ctx context.Context, here *Node, journal *Journal, r Request) (*No
 		return &NodePlan{NothingToUndo: true}, nil
 	}
 	if !journal.UnderWay() { // otherwise the other nodes wait for this one
-		if err := ExamineNode(ctx, here, r); err != nil {
+		if err := examineNode(ctx, here, r); err != nil {
 			return nil, err
 		}
 	}
@@ -105,7 +105,7 @@ func (p *NodePlan) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	p.Question = QuestionOnNode(p.journal, r.Options).text(r.Lost)
+	p.Question = questionOnNode(p.journal, r.Options).text(r.Lost)
 	if p.Question == "" {
 		return nil
 	}
@@ -118,7 +118,7 @@ func (p *NodePlan) scratch() string { return filepath.Join(p.request.Node.DataDi
 // fetch writes the state to restore into the node's snapshot file.
 func (p *NodePlan) fetch(ctx context.Context) (err error) {
 	r := &p.request
-	path := r.Node.SnapshotPath()
+	path := r.Node.snapshotPath()
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
@@ -197,7 +197,7 @@ func (p *NodePlan) review(ctx context.Context) (err error) {
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrRefused, err)
 		}
-		needs, err := r.Node.NeedsOf(ctx, r.Snapshot)
+		needs, err := r.Node.needsOf(ctx, r.Snapshot)
 		if err != nil {
 			return err
 		}
@@ -208,7 +208,7 @@ func (p *NodePlan) review(ctx context.Context) (err error) {
 		r.Progress.warnOnNode(left.Revision, backup)
 	}
 	if r.Back && left.Old > 0 && !journal.UnderWay() {
-		if needs, err := r.Node.NeedsOf(ctx, r.Node.Database(journal, true)); err == nil { // otherwise another node's data is taken
+		if needs, err := r.Node.needsOf(ctx, r.Node.Database(journal, true)); err == nil { // otherwise another node's data is taken
 			left.Obstacles = append(left.Obstacles, r.Node.Lacks(Needs{Origin: needs.Origin})...)
 			changes = needs.Machines
 		}
@@ -218,7 +218,7 @@ func (p *NodePlan) review(ctx context.Context) (err error) {
 		return err
 	}
 	if backup != nil || r.Survivor { // an undo also asks the old data
-		r.Members = MemberTargets(call.Members)
+		r.Members = memberTargets(call.Members)
 	}
 	p.Proposal = p.describe(ctx, left, backup, call)
 	p.Proposal.Machines = changes.Among(p.Proposal.Members)
@@ -229,9 +229,9 @@ func (p *NodePlan) review(ctx context.Context) (err error) {
 }
 
 // describe says who takes part, and which writes are lost, as far as this node can tell. backup may be nil.
-func (p *NodePlan) describe(ctx context.Context, left Look, backup *Review, call NodeCall) *Proposal {
+func (p *NodePlan) describe(ctx context.Context, left Look, backup *Review, call chosenMembers) *Proposal {
 	r := &p.request
-	offer := &Proposal{Own: left, Backup: backup, LeftOut: call.Others, BackupMembers: MemberLabels(ListedByBackup, call.Lists)}
+	offer := &Proposal{Own: left, Backup: backup, LeftOut: call.Others, BackupMembers: memberLabels(ListedByBackup, call.Lists)}
 	for _, m := range call.Members {
 		offer.Members = append(offer.Members, m.Name)
 	}
@@ -270,7 +270,7 @@ func (p *NodePlan) Discard() {
 	if p.NothingToUndo || p.request.DryRun {
 		return
 	}
-	copied := p.request.Node.SnapshotPath()
+	copied := p.request.Node.snapshotPath()
 	journal, err := ReadJournal(p.request.Node.Kubernetes)
 	if err != nil || journal.UnderWay() || sameFile(p.given, copied) {
 		return

@@ -14,21 +14,21 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// Survivor is the newest data that is left on the nodes.
-type Survivor struct {
+// survivingData is the newest data that is left on the nodes.
+type survivingData struct {
 	Member   string
 	Revision int64 // 0 if no node has usable data
 	Trail    Trail
 	Err      error // why Trail is not known
 }
 
-// Comparison is what the known archives have beyond a [Survivor].
-type Comparison struct {
+// archiveComparison is what the known archives have beyond a [Survivor].
+type archiveComparison struct {
 	// Newer is the newest state that can be restored, if that is in an archive, and Known is that archive. The caller closes it.
 	Newer *source.Plan
 	Known source.Known
 	// Archive is Newer, or else the newest archive. It is nil if there is none.
-	Archive *ArchiveSource
+	Archive *archiveSource
 	// Unused has an error for each archive that may have a newer state, and can't be used.
 	Unused []error
 	// Forgone is the highest revision that is known of those, or 0.
@@ -61,21 +61,21 @@ func (e *UnusedArchiveError) Error() string {
 
 // archiveFor returns the archive's state that a recovery of all nodes restores or compares, if there is one. Newer is also
 // set for an archive that the request names, whatever its age.
-func (r *Request) archiveFor(ctx context.Context, nodes []*Remote) (Comparison, error) {
+func (r *Request) archiveFor(ctx context.Context, nodes []*Remote) (archiveComparison, error) {
 	switch {
 	case r.Source.NamesArchive():
 		plan, err := source.PlanArchive(ctx, r.Source, r.Moment)
 		if err != nil {
-			return Comparison{}, err
+			return archiveComparison{}, err
 		}
-		return Comparison{Newer: plan, Archive: &ArchiveSource{Plan: plan.ArchivePlan, Highest: plan.Highest}}, nil
-	case r.hasSource(), r.Back, Quorum(nodes) && !Revived(nodes):
-		return Comparison{}, nil
+		return archiveComparison{Newer: plan, Archive: &archiveSource{Plan: plan.ArchivePlan, Highest: plan.Highest}}, nil
+	case r.hasSource(), r.Back, Quorum(nodes) && !isRevived(nodes):
+		return archiveComparison{}, nil
 	}
-	left := Survivor{Member: nodes[0].Member}
-	left.Trail, left.Err = TrailOf(ctx, nodes[0]) // even damaged data may name the agent
+	left := survivingData{Member: nodes[0].Member}
+	left.Trail, left.Err = trailOf(ctx, nodes[0]) // even damaged data may name the agent
 	if nodes[0].HasData() {
-		left.Revision = nodes[0].Reaches()
+		left.Revision = nodes[0].reaches()
 	} else {
 		left.Trail.Cluster = "" // it may be that of an etcd which has started anew
 	}
@@ -88,8 +88,8 @@ func (r *Request) findNewestHere(ctx context.Context, journal *Journal) error {
 	if err != nil || look.Damage != "" { // the review refuses damaged data
 		return err
 	}
-	left := Survivor{Member: look.Member, Revision: look.Reaches()}
-	left.Trail, left.Err = r.Node.Trail(ctx)
+	left := survivingData{Member: look.Member, Revision: look.reaches()}
+	left.Trail, left.Err = r.Node.ownTrail(ctx)
 	c, err := r.findNewest(ctx, left)
 	if c.Archive != nil {
 		r.Highest = c.Archive.Highest
@@ -102,11 +102,11 @@ func (r *Request) findNewestHere(ctx context.Context, journal *Journal) error {
 
 // findNewest compares the data that is left with every known archive, and makes a newer one the source. Each recovery for
 // which the user names no backup passes here.
-func (r *Request) findNewest(ctx context.Context, left Survivor) (Comparison, error) {
+func (r *Request) findNewest(ctx context.Context, left survivingData) (archiveComparison, error) {
 	spec := r.Source
 	spec.Agent = r.Agent
 	r.Progress.Waiting("looking for an archive with newer data")
-	c := CompareArchives(ctx, spec, left)
+	c := compareArchives(ctx, spec, left)
 	err := ctx.Err()
 	if err == nil && c.Unused != nil && !r.SkipsUnusable {
 		err = &UnusedArchiveError{Err: errors.Join(c.Unused...), NoOtherData: left.Revision == 0 && c.Newer == nil}
@@ -115,7 +115,7 @@ func (r *Request) findNewest(ctx context.Context, left Survivor) (Comparison, er
 		if c.Newer != nil {
 			_ = c.Newer.Close() // only read
 		}
-		return Comparison{}, err
+		return archiveComparison{}, err
 	}
 	for _, unused := range c.Unused {
 		r.Progress.Warn(warning.Advisory("as --overrule says, the recovery goes on although %v", unused))
@@ -127,9 +127,9 @@ func (r *Request) findNewest(ctx context.Context, left Survivor) (Comparison, er
 	return c, nil
 }
 
-// CompareArchives looks for newer data than the survivor's in every archive that s or the survivor names. It needs a private key
+// compareArchives looks for newer data than the survivor's in every archive that s or the survivor names. It needs a private key
 // only for an archive whose listing shows a higher revision.
-func CompareArchives(ctx context.Context, s source.Spec, left Survivor) (c Comparison) {
+func compareArchives(ctx context.Context, s source.Spec, left survivingData) (c archiveComparison) {
 	var stored []source.StoredAgent
 	for _, w := range left.Trail.Writers {
 		stored = append(stored, source.StoredAgent(w))
@@ -139,7 +139,7 @@ func CompareArchives(ctx context.Context, s source.Spec, left Survivor) (c Compa
 		c.Unused = append(c.Unused, err)
 	}
 	if err := oneCluster(known); err != nil {
-		return Comparison{Unused: []error{err}}
+		return archiveComparison{Unused: []error{err}}
 	}
 	slices.SortStableFunc(known, func(a, b source.Known) int { return cmp.Compare(b.Highest, a.Highest) })
 	newest := left.Revision
@@ -152,7 +152,7 @@ func CompareArchives(ctx context.Context, s source.Spec, left Survivor) (c Compa
 				c.Unused, c.Forgone = append(c.Unused, err), max(c.Forgone, k.Highest)
 			}
 		case c.Archive == nil && k.End.Revision > 0:
-			c.Archive = &ArchiveSource{Plan: &restore.ArchivePlan{Revision: segment.Revision(k.End.Revision)}, Highest: k.Highest}
+			c.Archive = &archiveSource{Plan: &restore.ArchivePlan{Revision: segment.Revision(k.End.Revision)}, Highest: k.Highest}
 		}
 		if c.Newer != nil {
 			newest = int64(c.Newer.Revision)
@@ -162,7 +162,7 @@ func CompareArchives(ctx context.Context, s source.Spec, left Survivor) (c Compa
 }
 
 // blindSpot returns an error if the survivor's data may name an archive that was not found.
-func (left Survivor) blindSpot() error {
+func (left survivingData) blindSpot() error {
 	switch {
 	case left.Revision == 0:
 	case left.Err != nil:
@@ -174,7 +174,7 @@ func (left Survivor) blindSpot() error {
 }
 
 // rivals returns the data whose times show whether an archive is of an earlier history.
-func (left Survivor) rivals(known []source.Known) (ends []source.End) {
+func (left survivingData) rivals(known []source.Known) (ends []source.End) {
 	if left.Revision > 0 {
 		return []source.End{{Revision: left.Revision, Time: left.Trail.Time}}
 	}
@@ -200,7 +200,7 @@ func oneCluster(known []source.Known) error {
 
 // try takes an archive if it can restore a later revision than newest. It reads all of that, so that the user can still do
 // without an archive that is damaged, or has another key.
-func (c *Comparison) try(ctx context.Context, s source.Spec, k source.Known, newest int64, rivals []source.End) error {
+func (c *archiveComparison) try(ctx context.Context, s source.Spec, k source.Known, newest int64, rivals []source.End) error {
 	if at := slices.IndexFunc(rivals, k.End.Contradicts); at >= 0 {
 		return &OrderError{k, rivals[at]}
 	}
@@ -220,6 +220,6 @@ func (c *Comparison) try(ctx context.Context, s source.Spec, k source.Known, new
 	if c.Newer != nil {
 		_ = c.Newer.Close() // only read
 	}
-	c.Newer, c.Known, c.Archive = plan, k, &ArchiveSource{Plan: plan.ArchivePlan, Highest: plan.Highest}
+	c.Newer, c.Known, c.Archive = plan, k, &archiveSource{Plan: plan.ArchivePlan, Highest: plan.Highest}
 	return nil
 }

@@ -19,7 +19,7 @@ import (
 
 // After a power cut, a database lacks the last writes, and its log has them.
 func TestTheLogCountsAgainstAnArchive(t *testing.T) {
-	for logged, want := range map[int64]SourceKind{0: ArchiveState, 4: ArchiveState, 5: NodeData} {
+	for logged, want := range map[int64]sourceKind{0: archiveState, 4: archiveState, 5: nodeData} {
 		nodes := twoNodes(50, 40)
 		nodes[0].Logged = logged
 		if got, err := chooseData(nodes, archiveOnly, archiveAt(10, 55)); got != want || err != nil {
@@ -72,15 +72,15 @@ func TestPlanningCompare(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		left := Survivor{Member: "a", Revision: 20, Trail: Trail{Cluster: "prod", Time: lost, Unread: test.unread}}
+		left := survivingData{Member: "a", Revision: 20, Trail: Trail{Cluster: "prod", Time: lost, Unread: test.unread}}
 		if test.noData {
-			left = Survivor{}
+			left = survivingData{}
 		}
 		if test.agent != "" {
 			set := agent.DaemonSet(agent.Options{Args: []string{"--archive", test.agent, "--archive-name", "prod", "--archive-etcd", "main"}})
-			left.Trail.Writers = []TrailWriter{{Template: set.Spec.Template}}
+			left.Trail.Writers = []trailWriter{{Template: set.Spec.Template}}
 		}
-		c := CompareArchives(t.Context(), spec, left)
+		c := compareArchives(t.Context(), spec, left)
 		var got int64
 		if c.Newer != nil {
 			got = int64(c.Archive.Plan.Revision)

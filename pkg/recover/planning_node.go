@@ -12,8 +12,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// ExamineNode refuses a request for the obstacles that one node can find by itself.
-func ExamineNode(ctx context.Context, n *Node, r Request) error {
+// examineNode refuses a request for the obstacles that one node can find by itself.
+func examineNode(ctx context.Context, n *Node, r Request) error {
 	found := n.Obstacles()
 	hasBackup := r.Snapshot != "" || r.sendsBackup()
 	if !hasBackup && !r.Survivor && !r.Back { // it takes part in another node's recovery
@@ -28,11 +28,11 @@ func ExamineNode(ctx context.Context, n *Node, r Request) error {
 	if err := RefuseObstacles(found, r.Overruled); err != nil || !r.Survivor {
 		return err
 	}
-	return n.CheckSurvivor(ctx, r.Options)
+	return n.checkSurvivor(ctx, r.Options)
 }
 
-// NodeCall is who takes part in a recovery that one node proposes.
-type NodeCall struct {
+// chosenMembers is who takes part in a recovery that one node proposes.
+type chosenMembers struct {
 	Members []ListedMember
 	Others  []OtherMember // that a source lists, and that are left out
 	Lists   []MemberList  // of all sources
@@ -58,41 +58,41 @@ func (e *SilentError) Error() string {
 
 // chooseMembersHere chooses the members of the recovery that a node proposes, and checks what depends on them and on the backup.
 // backup is nil if the data is the node's own.
-func chooseMembersHere(ctx context.Context, left Look, backup *Review, lost []string, overruled []nodecheck.ObstacleKind) (p NodeCall, err error) {
+func chooseMembersHere(ctx context.Context, left Look, backup *Review, lost []string, overruled []nodecheck.ObstacleKind) (p chosenMembers, err error) {
 	host, lists := left.Runner(), left.Lists
 	found := slices.Clone(left.Obstacles)
 	if backup != nil {
 		if lists = slices.Concat(lists, backup.Lists); left.Revision < backup.Revision || left.Damage != "" && len(left.Members) < 2 {
-			lists = BindMembers(lists)
+			lists = bindMembers(lists)
 		}
 		found = append(found, left.Lacks(Needs{Restored: backup.Size})...)
 	}
 	p.Lists = lists
-	chosen := MemberAlone(ctx, host, lists, ListedMember{Name: left.Member, PeerURLs: left.PeerURLs}, lost)
+	chosen := memberAlone(ctx, host, lists, ListedMember{Name: left.Member, PeerURLs: left.PeerURLs}, lost)
 	if p.Members, p.Others = chosen.Planned, chosen.Others; len(chosen.Unknown) > 0 {
 		return p, &UnknownError{chosen.Unknown}
 	}
-	if outside := Unhosted(p.Members, lists); host.System().Plain() && len(outside) > 0 && !slices.Contains(overruled, nodecheck.LostKind) {
+	if outside := unhosted(p.Members, lists); host.System().Plain() && len(outside) > 0 && !slices.Contains(overruled, nodecheck.LostKind) {
 		return p, &node.ByHandError{System: host.System(), Err: fmt.Errorf("%w: no control plane node has the address of %s", ErrRefused, strings.Join(outside, " or "))}
 	}
 	if len(chosen.Silent) > 0 && !slices.Contains(overruled, nodecheck.PeerPortKind) {
 		return p, &SilentError{chosen.Silent}
 	}
 	for _, o := range p.Others {
-		if f, runs := LeftRunning(o); runs {
+		if f, runs := leftRunning(o); runs {
 			found = append(found, f)
 		}
 	}
 	if len(p.Members) > 1 {
 		found = append(found, left.PeerCertificates()...)
 	}
-	found = slices.Concat(found, left.Own(nodecheck.Servers(ctx, host)...), left.Own(nodecheck.Peers(ctx, host, MemberTargets(p.Members))...))
+	found = slices.Concat(found, left.Own(nodecheck.Servers(ctx, host)...), left.Own(nodecheck.Peers(ctx, host, memberTargets(p.Members))...))
 	return p, RefuseObstacles(found, overruled)
 }
 
-// QuestionOnNode returns what a person must agree to on one node. There is no question if the node only takes part in a
+// questionOnNode returns what a person must agree to on one node. There is no question if the node only takes part in a
 // recovery, or resumes one. journal may be nil.
-func QuestionOnNode(journal *Journal, o Options) question {
+func questionOnNode(journal *Journal, o Options) question {
 	finished := journal != nil && journal.State.Plan != nil && (journal.State.Phase == Done || !journal.UnderWay() && journal.State.Plan.Undoes != "")
 	resumes := journal.UnderWay() && (o.Snapshot == "" || journal.State.Phase != Joined) // until then, another snapshot replaces the plan
 	switch {

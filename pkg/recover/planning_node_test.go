@@ -23,7 +23,7 @@ func TestExamineNode(t *testing.T) {
 	defer listener.Close()
 	examine := func(o Options) error {
 		o.Overruled = nodecheck.Uncertain()
-		return ExamineNode(t.Context(), n, Request{Options: o, DryRun: true})
+		return examineNode(t.Context(), n, Request{Options: o, DryRun: true})
 	}
 	if err := examine(Options{}); err != nil {
 		t.Error(err)
@@ -60,7 +60,7 @@ func TestPlanOnNodeWithASilentMember(t *testing.T) {
 func TestProver(t *testing.T) {
 	plan := &Plan{From: "b", Members: []restore.Target{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
 	for want, lost := range map[string][]string{"b": {"a"}, "a": {"b"}, "c": {"a", "b"}} {
-		if got := Prover(plan, lost); got != want {
+		if got := proverOf(plan, lost); got != want {
 			t.Errorf("without %v, %s makes the proof; want %s", lost, got, want)
 		}
 	}

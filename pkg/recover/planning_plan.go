@@ -48,7 +48,7 @@ type ClusterPlan struct {
 	// Question is what the user must agree to before [ClusterPlan.Run]. It is empty if they have done so before.
 	Question string `json:"-"`
 
-	sources  []DataSource // the newest first
+	sources  []dataSource // the newest first
 	jobs     []RemoteJob
 	started  bool
 	progress Progress
@@ -87,7 +87,7 @@ func (e *QuotaError) Unwrap() error { return e.Err }
 // Its refusals are [ErrNodes], [ErrOther], [ErrQuorum], [ErrNoData], [ErrCorrupt], [ErrNoOldData], [ErrUndone],
 // [MissingError], [UnusedArchiveError], [node.ManagedError] and [nodecheck.ObstacleError].
 func PlanCluster(ctx context.Context, nodes []*Remote, r Request) (*ClusterPlan, error) {
-	earlier, err := NextAction(nodes, r)
+	earlier, err := nextAction(nodes, r)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +141,7 @@ func (p *ClusterPlan) planAnew(ctx context.Context, r Request) error {
 
 // makeJobs chooses the data, has the first node check it if it is a backup, and makes the nodes' jobs. archive may be nil.
 // send may change the archive's plan to another base.
-func (p *ClusterPlan) makeJobs(r Request, archive *ArchiveSource, send func(*Remote) (*Review, error)) error {
+func (p *ClusterPlan) makeJobs(r Request, archive *archiveSource, send func(*Remote) (*Review, error)) error {
 	nodes := p.Nodes
 	p.sources = onNodes(nodes)
 	kind, err := chooseData(nodes, r, archive)
@@ -153,13 +153,13 @@ func (p *ClusterPlan) makeJobs(r Request, archive *ArchiveSource, send func(*Rem
 		job.Highest = archive.Highest
 	}
 	switch kind {
-	case OldData, OlderData:
-		if kind == OlderData {
+	case oldData, olderData:
+		if kind == olderData {
 			r.Progress.Warn(warning.Advisory("the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it"))
 		}
-		p.sources = append(p.sources, DataSource{Kind: kind, Revision: newestOld(nodes).Old, Chosen: true})
-		p.jobs, err = UndoOnNodes(nodes, job)
-	case SnapshotFile, ArchiveState:
+		p.sources = append(p.sources, dataSource{Kind: kind, Revision: newestOld(nodes).Old, Chosen: true})
+		p.jobs, err = undoJobs(nodes, job)
+	case snapshotFile, archiveState:
 		p.Backup, err = send(nodes[0])
 		if err != nil {
 			return err
@@ -170,17 +170,18 @@ func (p *ClusterPlan) makeJobs(r Request, archive *ArchiveSource, send func(*Rem
 		if !knowsPods(nodes, p.Backup, archive) {
 			r.Progress.WarnOfMovedPods(p.Backup.EncryptedPods)
 		}
-		p.sources = append(p.sources, DataSource{Kind: kind, Revision: p.Backup.Revision, Chosen: true})
+		p.sources = append(p.sources, dataSource{Kind: kind, Revision: p.Backup.Revision, Chosen: true})
 		p.jobs, err = RestoreNodes(nodes, job, p.Backup)
 	default:
 		if archive != nil {
-			p.sources = append(p.sources, DataSource{Kind: ArchiveState, Revision: int64(archive.Plan.Revision)})
+			p.sources = append(p.sources, dataSource{Kind: archiveState, Revision: int64(archive.Plan.Revision)})
 		}
-		if p.jobs, err = Rescue(nodes, job); err == nil {
+		p.jobs, err = rescueJobs(nodes, job)
+		if err == nil {
 			p.sources[0].Chosen = true
 		}
 	}
-	slices.SortStableFunc(p.sources, func(a, b DataSource) int { return cmp.Compare(b.Revision, a.Revision) })
+	slices.SortStableFunc(p.sources, func(a, b dataSource) int { return cmp.Compare(b.Revision, a.Revision) })
 	return err
 }
 
@@ -213,10 +214,10 @@ func (p *ClusterPlan) markQuota(err error) error {
 func (p *ClusterPlan) loss(ctx context.Context) *restore.LossReport {
 	chosen := p.chosen()
 	hasNewer := p.canUndo() && p.Nodes[0].Revision > chosen.Revision
-	if chosen.Kind == NodeData || chosen.Kind == ArchiveState || !hasNewer {
+	if chosen.Kind == nodeData || chosen.Kind == archiveState || !hasNewer {
 		return nil
 	}
-	report, _ := LossOf(ctx, p.jobs) // the plan still has the number of changes
+	report, _ := lossOf(ctx, p.jobs) // the plan still has the number of changes
 	return report
 }
 
@@ -239,14 +240,14 @@ func (p *ClusterPlan) describe(r Request, forgone int64) {
 	if p.Backup != nil {
 		lists = append(lists, p.Backup.Lists...)
 	}
-	p.BackupMembers = MemberLabels(ListedByBackup, lists)
+	p.BackupMembers = memberLabels(ListedByBackup, lists)
 	p.Unseen = p.Backup == nil && !r.Back && unread > len(p.Nodes[0].Members)/2
 	p.Question = askToGoOn("Kubernetes stops, and starts again with "+p.chosen().name(r.Source.Path)+". All later changes are lost.", r.Lost)
 }
 
 // chosen returns the data that the control plane starts from.
-func (p *ClusterPlan) chosen() DataSource {
-	return p.sources[slices.IndexFunc(p.sources, func(s DataSource) bool { return s.Chosen })]
+func (p *ClusterPlan) chosen() dataSource {
+	return p.sources[slices.IndexFunc(p.sources, func(s dataSource) bool { return s.Chosen })]
 }
 
 // canUndo reports whether there is old data to go back to afterwards.

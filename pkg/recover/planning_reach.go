@@ -40,12 +40,12 @@ func (e *UnreachedError) Unwrap() error { return e.Err }
 // Reach copies this program to the control plane nodes, and looks at what is left there. It returns those that answer, the
 // one with the newest data first. The others get a warning, unless no recovery could begin without them.
 func Reach(ctx context.Context, a Access) ([]*Remote, error) {
-	nodes, failed := OpenNodesWith(ctx, a.Targets, a.Program, a.Notice)
-	more := slices.DeleteFunc(a.TargetsOf(UnreachedNodes(nodes)), func(t node.Target) bool {
+	nodes, failed := OpenNodes(ctx, a.Targets, a.Program, a.Notice)
+	more := slices.DeleteFunc(a.TargetsOf(unreachedNodes(nodes)), func(t node.Target) bool {
 		return slices.ContainsFunc(a.Targets, func(tried node.Target) bool { return tried.Name == t.Name })
 	})
 	if len(more) > 0 {
-		nodes, failed = OpenNodesWith(ctx, slices.Concat(a.Targets, more), a.Program, a.Notice)
+		nodes, failed = OpenNodes(ctx, slices.Concat(a.Targets, more), a.Program, a.Notice)
 	}
 	err := errors.Join(failed...)
 	none, startsAnew := len(nodes) == 0, !a.OnlyLooks && UnderWay(nodes) == nil
@@ -83,7 +83,8 @@ func MembersOf(ctx context.Context, file *snapshot.File) []ListedMember {
 	}
 	nodes := nodesIn(ctx, file, like)
 	for i, m := range listed {
-		if listed[i].Name = NodeName(m, []MemberList{nodes}); nodes.Members == nil && len(file.EtcdPods()) == 0 {
+		listed[i].Name = nodeName(m, []MemberList{nodes})
+		if nodes.Members == nil && len(file.EtcdPods()) == 0 {
 			listed[i].Name = cmp.Or(distro.NodeOfMember(m.Name), m.Name)
 		}
 	}
@@ -109,12 +110,12 @@ func nodesIn(ctx context.Context, file *snapshot.File, like string) (nodes Membe
 	if err != nil {
 		return nodes
 	}
-	return ListOfNodes(ctx, ListedByBackupNodes, db, "/registry/minions/", like)
+	return listOfNodes(ctx, ListedByBackupNodes, db, "/registry/minions/", like)
 }
 
-// UnreachedNodes returns the members that a recovery needs according to the nodes, and that are not among them. Each has
+// unreachedNodes returns the members that a recovery needs according to the nodes, and that are not among them. Each has
 // the name of its Node.
-func UnreachedNodes(nodes []*Remote) (missing []ListedMember) {
+func unreachedNodes(nodes []*Remote) (missing []ListedMember) {
 	var (
 		lists   []MemberList
 		reached []ListedMember
@@ -122,9 +123,9 @@ func UnreachedNodes(nodes []*Remote) (missing []ListedMember) {
 	for _, n := range nodes {
 		lists, reached = append(lists, n.Lists...), append(reached, ListedMember{Name: n.Member, PeerURLs: n.PeerURLs})
 	}
-	for _, o := range CompareMembers(lists, reached, nil, nil) {
+	for _, o := range compareMembers(lists, reached, nil, nil) {
 		if o.Missing() {
-			o.Name = NodeName(o.ListedMember, lists)
+			o.Name = nodeName(o.ListedMember, lists)
 			missing = append(missing, o.ListedMember)
 		}
 	}

@@ -27,10 +27,10 @@ type Earlier struct {
 	unreached   error // a member that takes part did not answer
 }
 
-// NextAction returns the earlier recovery that the request continues or abandons, or nil if a new one may start. It returns
+// nextAction returns the earlier recovery that the request continues or abandons, or nil if a new one may start. It returns
 // [ErrOther] if the request names a backup while another recovery is under way, and [ErrNodes] if the
 // nodes don't belong together. It does no I/O.
-func NextAction(nodes []*Remote, r Request) (*Earlier, error) {
+func nextAction(nodes []*Remote, r Request) (*Earlier, error) {
 	if err := CheckNodes(nodes, r.Lost); err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func NextAction(nodes []*Remote, r Request) (*Earlier, error) {
 	last := unseen[0].State
 	return &Earlier{
 		abandoned: r.Back && last.Phase == Returned && last.Plan.Undoes == "", rebuild: last.Bare,
-		unseen: unseen, giveUpAfter: r.GiveUpAfter, unreached: Unreached(nodes, last.Plan, r.Lost),
+		unseen: unseen, giveUpAfter: r.GiveUpAfter, unreached: checkReached(nodes, last.Plan, r.Lost),
 	}, nil
 }
 
@@ -55,7 +55,7 @@ func resume(nodes []*Remote, busy *Remote, r Request) (*Earlier, error) {
 	if other && r.sendsBackup() {
 		return nil, fmt.Errorf("%w, to revision %d", ErrOther, plan.Revision)
 	}
-	e := &Earlier{UnderWay: true, Revision: plan.Revision, abandoned: r.Back && plan.Undoes == "", unreached: Unreached(nodes, plan, r.Lost)}
+	e := &Earlier{UnderWay: true, Revision: plan.Revision, abandoned: r.Back && plan.Undoes == "", unreached: checkReached(nodes, plan, r.Lost)}
 	e.rebuild = busy.State.Bare
 	if other && !r.Back {
 		e.question, job.Request = askFinishOther, busy.Request

@@ -29,18 +29,18 @@ func (r *Request) OpenFile(ctx context.Context) error {
 func (r Request) Send(ctx context.Context, to *Remote, archive *source.Plan) (*Review, error) {
 	r.Progress.Notice(fmt.Sprintf("sending the backup to %s, and checking it there", to.Member))
 	if archive == nil {
-		return SendFile(ctx, to, r.File)
+		return sendFile(ctx, to, r.File)
 	}
 	var review *Review
 	err := archive.WithBase(ctx, func() (err error) {
-		review, err = SendArchive(ctx, to, archive.Archive, archive.ArchivePlan)
+		review, err = sendArchive(ctx, to, archive.Archive, archive.ArchivePlan)
 		return err
 	})
 	return review, err
 }
 
-// SendFile gives a node a snapshot from [source.ForNode].
-func SendFile(ctx context.Context, to *Remote, from *source.Restorable) (*Review, error) {
+// sendFile gives a node a snapshot from [source.ForNode].
+func sendFile(ctx context.Context, to *Remote, from *source.Restorable) (*Review, error) {
 	file, err := from.Open()
 	if err != nil {
 		return nil, err
@@ -49,8 +49,8 @@ func SendFile(ctx context.Context, to *Remote, from *source.Restorable) (*Review
 	return to.Send(ctx, RemoteBackup{Snapshot: file, Size: from.File.Size, Revision: from.Revision})
 }
 
-// SendArchive gives a node the base and the changes of a plan. The node keeps nothing of a backup that broke off.
-func SendArchive(ctx context.Context, to *Remote, from *store.Archive, p *restore.ArchivePlan) (*Review, error) {
+// sendArchive gives a node the base and the changes of a plan. The node keeps nothing of a backup that broke off.
+func sendArchive(ctx context.Context, to *Remote, from *store.Archive, p *restore.ArchivePlan) (*Review, error) {
 	base, err := from.ReadBase(ctx, p.Timeline.ID, p.Chain.Base)
 	if err != nil {
 		return nil, err

@@ -52,8 +52,8 @@ func requested(r Request, phase Phase, members ...string) change {
 	}
 }
 
-func archiveAt(base, revision segment.Revision) *ArchiveSource {
-	a := &ArchiveSource{Plan: &restore.ArchivePlan{Revision: revision}, Highest: 900}
+func archiveAt(base, revision segment.Revision) *archiveSource {
+	a := &archiveSource{Plan: &restore.ArchivePlan{Revision: revision}, Highest: 900}
 	a.Plan.Chain.Base.Info.Last = base
 	return a
 }
@@ -93,23 +93,23 @@ func TestChooseData(t *testing.T) {
 		name    string
 		nodes   []*Remote
 		request Request
-		archive *ArchiveSource
-		want    SourceKind
+		archive *archiveSource
+		want    sourceKind
 		err     error
 	}{
-		{"no backup", twoNodes(100, 90), newest, nil, NodeData, nil},
-		{"a file, although the nodes have newer data", twoNodes(100, 90), file, nil, SnapshotFile, nil},
-		{"a moment, although the nodes have newer data", twoNodes(100, 90, quorum), archiveTime, archiveAt(10, 50), ArchiveState, nil},
-		{"an older archive", twoNodes(100, 90), archiveOnly, archiveAt(10, 99), NodeData, nil},
-		{"an archive that is as new", twoNodes(100, 90), archiveOnly, archiveAt(10, 100), NodeData, nil},
-		{"a newer archive", twoNodes(100, 90), archiveOnly, archiveAt(10, 101), ArchiveState, nil},
-		{"a newer archive of a running etcd", twoNodes(100, 90, quorum), archiveOnly, archiveAt(10, 101), NodeData, nil},
-		{"an older archive, and damaged data", twoNodes(100, 90, damaged), archiveOnly, archiveAt(10, 50), ArchiveState, nil},
-		{"undo", twoNodes(100, 90, recovered(Done, "")), confirmed, nil, OldData, nil},
-		{"undo after giving up", twoNodes(100, 90, recovered(Returned, "")), undo, nil, OlderData, nil},
+		{"no backup", twoNodes(100, 90), newest, nil, nodeData, nil},
+		{"a file, although the nodes have newer data", twoNodes(100, 90), file, nil, snapshotFile, nil},
+		{"a moment, although the nodes have newer data", twoNodes(100, 90, quorum), archiveTime, archiveAt(10, 50), archiveState, nil},
+		{"an older archive", twoNodes(100, 90), archiveOnly, archiveAt(10, 99), nodeData, nil},
+		{"an archive that is as new", twoNodes(100, 90), archiveOnly, archiveAt(10, 100), nodeData, nil},
+		{"a newer archive", twoNodes(100, 90), archiveOnly, archiveAt(10, 101), archiveState, nil},
+		{"a newer archive of a running etcd", twoNodes(100, 90, quorum), archiveOnly, archiveAt(10, 101), nodeData, nil},
+		{"an older archive, and damaged data", twoNodes(100, 90, damaged), archiveOnly, archiveAt(10, 50), archiveState, nil},
+		{"undo", twoNodes(100, 90, recovered(Done, "")), confirmed, nil, oldData, nil},
+		{"undo after giving up", twoNodes(100, 90, recovered(Returned, "")), undo, nil, olderData, nil},
 		{"the same, confirmed in advance", twoNodes(100, 90, recovered(Returned, "")), confirmed, nil, 0, ErrGivenUp},
-		{"the same, as a dry run", twoNodes(100, 90, recovered(Returned, "")), preview, nil, OlderData, nil},
-		{"undo after an undo was given up", twoNodes(100, 90, recovered(Returned, "x")), confirmed, nil, OldData, nil},
+		{"the same, as a dry run", twoNodes(100, 90, recovered(Returned, "")), preview, nil, olderData, nil},
+		{"undo after an undo was given up", twoNodes(100, 90, recovered(Returned, "x")), confirmed, nil, oldData, nil},
 	} {
 		if got, err := chooseData(test.nodes, test.request, test.archive); got != test.want || !errors.Is(err, test.err) {
 			t.Errorf("%s: %d, %v; want %d, %v", test.name, got, err, test.want, test.err)
@@ -131,7 +131,7 @@ func noteWarnings(noted *[]string) Progress {
 }
 
 // prepare plans with a node that answers review to a backup.
-func prepare(t *testing.T, nodes []*Remote, r Request, archive *ArchiveSource, review *Review) (_ *ClusterPlan, warnings []string, _ error) {
+func prepare(t *testing.T, nodes []*Remote, r Request, archive *archiveSource, review *Review) (_ *ClusterPlan, warnings []string, _ error) {
 	t.Helper()
 	p := &ClusterPlan{Nodes: nodes}
 	r.Progress = noteWarnings(&warnings)
@@ -145,44 +145,47 @@ func prepare(t *testing.T, nodes []*Remote, r Request, archive *ArchiveSource, r
 }
 
 func TestPrepare(t *testing.T) {
-	a, b := DataSource{Kind: NodeData, Member: "a", Revision: 100}, DataSource{Kind: NodeData, Member: "b", Revision: 90}
-	chosenA, running := DataSource{NodeData, "a", 100, true}, DataSource{Kind: RunningEtcd, Revision: 100}
+	a, b := dataSource{Kind: nodeData, Member: "a", Revision: 100}, dataSource{Kind: nodeData, Member: "b", Revision: 90}
+	chosenA, running := dataSource{nodeData, "a", 100, true}, dataSource{Kind: runningEtcd, Revision: 100}
 	moved := []string{warnsOfKubelets, warnsOfPods}
 	for _, test := range []struct {
 		name     string
 		nodes    []*Remote
 		request  Request
-		archive  *ArchiveSource
+		archive  *archiveSource
 		backup   int64 // its revision; 0 if none may be sent
-		sources  []DataSource
+		sources  []dataSource
 		warnings []string
 		noUndo   bool
 	}{
-		{name: "the newest node", nodes: twoNodes(100, 90), sources: []DataSource{chosenA, b}},
-		{name: "the node with the newest log", nodes: twoNodes(100, 110), sources: []DataSource{{NodeData, "b", 110, false}, chosenA}},
-		{name: "an empty etcd is no source", nodes: twoNodes(100, 1), sources: []DataSource{chosenA}},
+		{name: "the newest node", nodes: twoNodes(100, 90), sources: []dataSource{chosenA, b}},
+		{name: "the node with the newest log", nodes: twoNodes(100, 110), sources: []dataSource{{nodeData, "b", 110, false}, chosenA}},
+		{name: "an empty etcd is no source", nodes: twoNodes(100, 1), sources: []dataSource{chosenA}},
 		{
 			name: "an older archive is only shown", nodes: twoNodes(100, 90), request: archiveOnly, archive: archiveAt(10, 95),
-			sources: []DataSource{chosenA, {Kind: ArchiveState, Revision: 95}, b},
+			sources: []dataSource{chosenA, {Kind: archiveState, Revision: 95}, b},
 		},
-		{name: "an older file", nodes: twoNodes(100, 90), request: file, backup: 99, sources: []DataSource{a, {SnapshotFile, "", 99, true}, b}},
-		{name: "a file that is as new", nodes: twoNodes(100, 90), request: file, backup: 100, sources: []DataSource{a, {SnapshotFile, "", 100, true}, b}, warnings: moved},
+		{name: "an older file", nodes: twoNodes(100, 90), request: file, backup: 99, sources: []dataSource{a, {snapshotFile, "", 99, true}, b}},
+		{
+			name: "a file that is as new", nodes: twoNodes(100, 90), request: file, backup: 100,
+			sources: []dataSource{a, {snapshotFile, "", 100, true}, b}, warnings: moved,
+		},
 		{
 			name: "a newer archive", nodes: twoNodes(100, 90), request: archiveOnly, archive: archiveAt(10, 120), backup: 120,
-			sources: []DataSource{{ArchiveState, "", 120, true}, a, b}, warnings: moved,
+			sources: []dataSource{{archiveState, "", 120, true}, a, b}, warnings: moved,
 		},
 		{
 			name: "an archive that was read after the running etcd", nodes: twoNodes(100, 90, quorum), request: archiveTime, archive: archiveAt(10, 120), backup: 120,
-			sources: []DataSource{{ArchiveState, "", 120, true}, running},
+			sources: []dataSource{{archiveState, "", 120, true}, running},
 		},
 		{
 			name: "all data is damaged or lost", nodes: twoNodes(100, 0, damaged), request: file, backup: 50,
-			sources: []DataSource{{DamagedData, "a", 100, false}, {SnapshotFile, "", 50, true}}, noUndo: true,
+			sources: []dataSource{{damagedData, "a", 100, false}, {snapshotFile, "", 50, true}}, noUndo: true,
 		},
-		{name: "undo", nodes: twoNodes(100, 90, quorum, recovered(Done, "")), request: undo, sources: []DataSource{running, {OldData, "", 50, true}}},
+		{name: "undo", nodes: twoNodes(100, 90, quorum, recovered(Done, "")), request: undo, sources: []dataSource{running, {oldData, "", 50, true}}},
 		{
 			name: "undo after giving up", nodes: twoNodes(100, 90, recovered(Returned, "")), request: undo,
-			sources: []DataSource{a, b, {OlderData, "", 50, true}}, warnings: []string{warnsOfUndone},
+			sources: []dataSource{a, b, {olderData, "", 50, true}}, warnings: []string{warnsOfUndone},
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -196,7 +199,7 @@ func TestPrepare(t *testing.T) {
 				t.Fatalf("%v, %d jobs, sources %v, warnings %v, undo %t", err, len(p.jobs), p.sources, warnings, p.canUndo())
 			}
 			job := p.jobs[0]
-			if job.Survivor != (p.chosen().Kind == NodeData) || (job.Received == "received") != (review != nil) || job.Back != test.request.Back {
+			if job.Survivor != (p.chosen().Kind == nodeData) || (job.Received == "received") != (review != nil) || job.Back != test.request.Back {
 				t.Errorf("%+v is shown, but the job is %+v", p.chosen(), job)
 			}
 			if job.Request != test.request.ID() || job.Snapshot != "" || (job.Highest == 900) != (test.archive != nil) {
@@ -210,7 +213,7 @@ func TestPrepareRefuses(t *testing.T) {
 	for _, test := range []struct {
 		nodes   []*Remote
 		request Request
-		archive *ArchiveSource
+		archive *archiveSource
 		want    error
 	}{
 		{twoNodes(100, 90, quorum), newest, nil, ErrQuorum},
@@ -274,7 +277,7 @@ func TestPlanningNext(t *testing.T) {
 		{name: "another request has finished", nodes: twoNodes(100, 90, quorum, done), request: archiveTime},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			e, err := NextAction(test.nodes, test.request)
+			e, err := nextAction(test.nodes, test.request)
 			switch {
 			case !errors.Is(err, test.err) || (e == nil) != (test.want == starts):
 				t.Errorf("%+v, %v", e, err)
@@ -314,7 +317,7 @@ func TestQuestionOnNode(t *testing.T) {
 		{"undo after giving up", journal(Returned, ""), undo.Options, noQuestion},
 		{"undo after an undo was given up", journal(Returned, "x"), undo.Options, askUndo},
 	} {
-		if got := QuestionOnNode(test.journal, test.options); got != test.want {
+		if got := questionOnNode(test.journal, test.options); got != test.want {
 			t.Errorf("%s: question %d, want %d", test.name, got, test.want)
 		}
 	}
@@ -363,7 +366,7 @@ func TestAbandoned(t *testing.T) {
 	for undoes, want := range map[string]bool{"": true, "earlier": false} {
 		n := &Remote{}
 		n.State = State{Phase: Stopped, Plan: &Plan{ID: "this", Undoes: undoes}}
-		if e, err := NextAction([]*Remote{n}, Request{Options: Options{Back: true}}); err != nil || e.abandoned != want {
+		if e, err := nextAction([]*Remote{n}, Request{Options: Options{Back: true}}); err != nil || e.abandoned != want {
 			t.Errorf("a plan that undoes %q: %+v, %v", undoes, e, err)
 		}
 	}

@@ -74,7 +74,7 @@ func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, err
 		if err := j.missing(ctx, own.Client.Raw(), p); err != nil {
 			p.Problems = append(p.Problems, err.Error())
 		}
-		p.Agents = CompareAgents(j.Node.agentStates(ctx, past.Live{Client: own.Client}, database(j.Node.old())))
+		p.Agents = compareAgents(j.Node.agentStates(ctx, past.Live{Client: own.Client}, database(j.Node.old())))
 	}
 	if j.untold && ctx.Err() == nil {
 		j.told()

@@ -181,7 +181,7 @@ func runWith(ctx context.Context, o Options, l limits) (err error) {
 	if err := r.begin(ctx); err != nil {
 		return errors.Join(err, listener.Close())
 	}
-	stop := r.peers.serve(listener, r.SnapshotPath(), r.answer)
+	stop := r.peers.serve(listener, r.snapshotPath(), r.answer)
 	defer func() { err = errors.Join(err, stop()) }()
 	return r.worded(r.loop(ctx))
 }
@@ -213,7 +213,7 @@ func (r *run) hear(s State) {
 	case s.Plan == nil:
 		return
 	case own.Plan != nil && own.Plan.ID == s.Plan.ID:
-	case own.FailedToGiveUp(s.Plan) && !s.finished() && !r.offered:
+	case own.failedToGiveUp(s.Plan) && !s.finished() && !r.offered:
 		r.wanted = true
 		return
 	case r.nameAmong(s.Plan.Members) == "", own.Plan != nil && own.Plan.Undoes == s.Plan.ID:
@@ -311,7 +311,7 @@ func (r *run) advance(ctx context.Context, own State) (ended bool, err error) {
 	r.mu.Unlock()
 	r.do(ctx, step, own)
 	switch {
-	case step != Rest || !r.rest(own.Plan):
+	case step != stepRest || !r.rest(own.Plan):
 		return false, nil
 	case own.Phase == Returned && !r.givesUp(own.Plan):
 		return true, r.gaveUp(own.Plan)

@@ -534,7 +534,7 @@ func TestSaysOnce(t *testing.T) {
 	var said []string
 	r.Notice = func(text command.Text) { said = append(said, text.String()) }
 	for range 5 {
-		r.do(t.Context(), StartAPIServer, own)
+		r.do(t.Context(), stepStartAPIServer, own)
 	}
 	if len(said) != 2 {
 		t.Errorf("want the step and its error, got %q", said)
@@ -546,7 +546,7 @@ func TestOutvotedWhileItStops(t *testing.T) {
 	own := State{Plan: &Plan{}, Phase: Serving}
 	r := &run{Options: Options{Notice: func(command.Text) {}}, Node: &Node{nodecheck.Node{Kubernetes: t.TempDir()}}, journal: &Journal{State: own}}
 	put(t, r.Kubernetes, map[string]string{"recover/etcd.yaml": "", "manifests/kube-apiserver.yaml": ""})
-	if r.do(t.Context(), StartAPIServer, own); !exists(r.manifest(etcdPod)) {
+	if r.do(t.Context(), stepStartAPIServer, own); !exists(r.manifest(etcdPod)) {
 		t.Error("etcd stays stopped")
 	}
 }

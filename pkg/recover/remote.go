@@ -48,19 +48,9 @@ type Remote struct {
 	job   *RemoteJob // the job to start
 }
 
-// OpenNodes copies this program to each target that doesn't have it, and looks at the node. program is the file to copy; by
-// default the running one. It returns the nodes that have answered, the one with the newest data first, and why the
-// others have not.
-func OpenNodes(ctx context.Context, targets []node.Target, program string, notice func(string)) (nodes []*Remote, failed []error) {
-	own, err := node.ProgramFinder{Notice: notice}.Load(ctx, program, nil)
-	if err != nil {
-		return nil, []error{err}
-	}
-	return OpenNodesWith(ctx, targets, own, notice)
-}
-
-// OpenNodesWith is [OpenNodes] for a program that is already loaded.
-func OpenNodesWith(ctx context.Context, targets []node.Target, own *node.Binary, notice func(string)) (nodes []*Remote, failed []error) {
+// OpenNodes copies a program to each target that doesn't have it, and looks at the node. It returns the nodes that have
+// answered, the one with the newest data first, and why the others have not.
+func OpenNodes(ctx context.Context, targets []node.Target, own *node.Binary, notice func(string)) (nodes []*Remote, failed []error) {
 	nodes = make([]*Remote, len(targets))
 	failed = own.Install(ctx, targets, Program, notice, func(i int) error {
 		n := &Remote{shell: targets[i].Shell}
@@ -80,8 +70,8 @@ func OpenNodesWith(ctx context.Context, targets []node.Target, own *node.Binary,
 	return nodes, failed
 }
 
-// TrailOf is [Node.Trail] on another machine.
-func TrailOf(ctx context.Context, n *Remote) (Trail, error) {
+// trailOf is [Node.ownTrail] on another machine.
+func trailOf(ctx context.Context, n *Remote) (Trail, error) {
 	return askNode(ctx, n, trailCall, none{})
 }
 

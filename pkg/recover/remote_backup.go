@@ -180,7 +180,7 @@ func receive(ctx context.Context, n *Node, b RemoteBackup, r io.Reader) (*Review
 	return review, os.Rename(path, filepath.Join(inbox(n), review.SHA256))
 }
 
-func inbox(n *Node) string { return filepath.Join(filepath.Dir(n.SnapshotPath()), "received") }
+func inbox(n *Node) string { return filepath.Join(filepath.Dir(n.snapshotPath()), "received") }
 
 // discard deletes what the node has received.
 func discard(n *Node) error {

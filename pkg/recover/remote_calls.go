@@ -93,7 +93,7 @@ func serveLook(ctx context.Context, n *Node, journal *Journal, _ none) (a lookAn
 	return a, err
 }
 
-func serveTrail(ctx context.Context, n *Node, _ *Journal, _ none) (Trail, error) { return n.Trail(ctx) }
+func serveTrail(ctx context.Context, n *Node, _ *Journal, _ none) (Trail, error) { return n.ownTrail(ctx) }
 
 func serveReceive(ctx context.Context, b RemoteBackup, data io.Reader, send func(*Review) error) error {
 	n, _, err := Here()
@@ -112,11 +112,11 @@ func serveDiscard(_ context.Context, n *Node, _ *Journal, _ none) (none, error) 
 }
 
 func serveAsk(ctx context.Context, n *Node, _ *Journal, peers []string) (PeerAnswers, error) {
-	return AskPeers(ctx, n.Runner(), peers...), nil
+	return askPeers(ctx, n.Runner(), peers...), nil
 }
 
 func serveNeeds(ctx context.Context, n *Node, journal *Journal, job RemoteJob) (Needs, error) {
-	return n.NeedsOf(ctx, job.data(n, journal))
+	return n.needsOf(ctx, job.data(n, journal))
 }
 
 func serveLoss(ctx context.Context, n *Node, journal *Journal, job RemoteJob) (*restore.LossReport, error) {

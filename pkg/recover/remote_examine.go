@@ -27,23 +27,17 @@ type NodeFindings struct {
 	Machines MachineChanges // since the data that is restored
 }
 
-// Obstacles returns those that [Examine] finds.
-func Obstacles(ctx context.Context, jobs []RemoteJob) ([]nodecheck.Obstacle, error) {
-	found, err := Examine(ctx, jobs)
-	return found.Obstacles, err
-}
-
 // Examine asks all nodes what would make their jobs fail, and returns the answers. It changes nothing. The error is a
 // [MissingError] if a member runs that has no job, and is not named as lost.
 func Examine(ctx context.Context, jobs []RemoteJob) (f NodeFindings, err error) {
 	if f.Others, err = askOthers(ctx, jobs); err != nil {
 		return f, err
 	}
-	if missing := MissingMembers(f.Others); len(missing) > 0 {
+	if missing := missingMembers(f.Others); len(missing) > 0 {
 		return f, &MissingError{missing}
 	}
 	for _, o := range f.Others {
-		if found, runs := LeftRunning(o); runs {
+		if found, runs := leftRunning(o); runs {
 			f.Obstacles = append(f.Obstacles, found)
 		}
 	}
@@ -137,8 +131,8 @@ func serveExamine(ctx context.Context, n *Node, _ *Journal, e examination) ([]no
 	return slices.Concat(found, n.Own(nodecheck.Servers(ctx, n.Runner())...), n.Own(nodecheck.Peers(ctx, n.Runner(), job.Members)...)), nil
 }
 
-// LossOf returns what the jobs change in the data of the first one's node, by resource.
-func LossOf(ctx context.Context, jobs []RemoteJob) (*restore.LossReport, error) {
+// lossOf returns what the jobs change in the data of the first one's node, by resource.
+func lossOf(ctx context.Context, jobs []RemoteJob) (*restore.LossReport, error) {
 	return askNode(ctx, jobs[0].node, lossCall, jobs[0])
 }
 

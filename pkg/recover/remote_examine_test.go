@@ -24,11 +24,11 @@ func answering(needs Needs, found ...nodecheck.Obstacle) RemoteJob {
 
 func TestManagedSurvivor(t *testing.T) {
 	job, managed := answering(Needs{Owner: &discover.Owner{Managed: true}}), new(node.ManagedError)
-	if _, err := Obstacles(t.Context(), []RemoteJob{job}); !errors.As(err, &managed) {
+	if _, err := Examine(t.Context(), []RemoteJob{job}); !errors.As(err, &managed) {
 		t.Errorf("got %v", err)
 	}
 	job.OverrideOwner = true
-	if _, err := Obstacles(t.Context(), []RemoteJob{job}); err != nil {
+	if _, err := Examine(t.Context(), []RemoteJob{job}); err != nil {
 		t.Errorf("overridden: %v", err)
 	}
 }
@@ -42,7 +42,7 @@ func TestBusyPortIsNamedOnce(t *testing.T) {
 		answering(Needs{}, nodecheck.Obstacle{Kind: nodecheck.PortKind, Member: "a"}),
 	}
 	jobs[0].node.Obstacles = []nodecheck.Obstacle{expired}
-	if got, err := Obstacles(t.Context(), jobs); err != nil || !slices.Equal(got, []nodecheck.Obstacle{expired, busy}) {
+	if got, err := Examine(t.Context(), jobs); err != nil || !slices.Equal(got.Obstacles, []nodecheck.Obstacle{expired, busy}) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }

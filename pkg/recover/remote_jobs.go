@@ -87,9 +87,9 @@ func Quorum(nodes []*Remote) bool {
 	return slices.ContainsFunc(nodes, func(n *Remote) bool { return n.Quorum })
 }
 
-// Revived reports whether etcd works only on the first of several nodes, as a cluster of one. That is how
+// isRevived reports whether etcd works only on the first of several nodes, as a cluster of one. That is how
 // --force-new-cluster leaves it.
-func Revived(nodes []*Remote) bool {
+func isRevived(nodes []*Remote) bool {
 	return len(nodes) > 1 && nodes[0].Quorum && len(nodes[0].Members) == 1 && !Quorum(nodes[1:])
 }
 
@@ -128,7 +128,7 @@ func RestoreNodes(nodes []*Remote, common RemoteJob, backup *Review) ([]RemoteJo
 	lists := backup.Lists
 	// Otherwise the nodes know better: one may have been replaced since.
 	if nodes[0].Revision < backup.Revision || !slices.ContainsFunc(nodes, func(n *Remote) bool { return n.HasData() || len(n.Members) > 1 }) {
-		lists = BindMembers(lists)
+		lists = bindMembers(lists)
 	}
 	jobs, err := everyone(nodes, common, lists)
 	if err == nil {
@@ -137,10 +137,10 @@ func RestoreNodes(nodes []*Remote, common RemoteJob, backup *Review) ([]RemoteJo
 	return jobs, err
 }
 
-// Rescue returns the jobs that start all nodes from the data of the first one.
-func Rescue(nodes []*Remote, common RemoteJob) ([]RemoteJob, error) {
+// rescueJobs returns the jobs that start all nodes from the data of the first one.
+func rescueJobs(nodes []*Remote, common RemoteJob) ([]RemoteJob, error) {
 	switch {
-	case Quorum(nodes) && !Revived(nodes):
+	case Quorum(nodes) && !isRevived(nodes):
 		return nil, ErrQuorum
 	case !nodes[0].HasData():
 		return nil, ErrNoData
@@ -154,8 +154,8 @@ func Rescue(nodes []*Remote, common RemoteJob) ([]RemoteJob, error) {
 	return jobs, err
 }
 
-// UndoOnNodes returns the jobs that bring back the data from before the last recovery.
-func UndoOnNodes(nodes []*Remote, common RemoteJob) ([]RemoteJob, error) {
+// undoJobs returns the jobs that bring back the data from before the last recovery.
+func undoJobs(nodes []*Remote, common RemoteJob) ([]RemoteJob, error) {
 	nodes = slices.SortedStableFunc(slices.Values(nodes), func(a, b *Remote) int { return cmp.Compare(b.Old, a.Old) })
 	first := nodes[0]
 	if first.Old <= 1 || first.State.Plan == nil {
@@ -166,7 +166,7 @@ func UndoOnNodes(nodes []*Remote, common RemoteJob) ([]RemoteJob, error) {
 	}
 	var lists []MemberList
 	if first.Revision < first.New {
-		lists = []MemberList{{Source: ListedByData, Members: ListOfTargets(first.State.Plan.Members), Binding: true}}
+		lists = []MemberList{{Source: ListedByData, Members: listOfTargets(first.State.Plan.Members), Binding: true}}
 	}
 	jobs, err := everyone(nodes, common, lists)
 	for i := range jobs {
@@ -190,7 +190,7 @@ func Resume(nodes []*Remote, common RemoteJob) (jobs []RemoteJob) {
 			j.Back, j.Abandon = true, true
 		case n.State.UnderWay(), j.After == plan.ID:
 			j.After = "" // the recovery has begun
-		case n.State.FailedToGiveUp(plan) && (giveUp || !common.Back): // it tries again by itself
+		case n.State.failedToGiveUp(plan) && (giveUp || !common.Back): // it tries again by itself
 		case giveUp: // the node has not joined, and must not undo the previous recovery
 			continue
 		default:
@@ -216,8 +216,8 @@ func CheckNodes(nodes []*Remote, lost []string) error {
 	return nil
 }
 
-// Unreached returns ErrUnknown if a member of the plan, which may be nil, is neither among the nodes nor lost.
-func Unreached(nodes []*Remote, plan *Plan, lost []string) error {
+// checkReached returns ErrUnknown if a member of the plan, which may be nil, is neither among the nodes nor lost.
+func checkReached(nodes []*Remote, plan *Plan, lost []string) error {
 	if plan == nil {
 		return nil
 	}
@@ -247,7 +247,7 @@ func everyone(nodes []*Remote, common RemoteJob, lists []MemberList) (jobs []Rem
 		common.Members = append(common.Members, restore.Target{Name: n.Member, PeerURLs: n.PeerURLs})
 	}
 	common.lists = append(common.lists, lists...)
-	if missing := MissingMembers(common.others(nil)); len(missing) > 0 {
+	if missing := missingMembers(common.others(nil)); len(missing) > 0 {
 		return nil, &MissingError{missing}
 	}
 	for _, n := range nodes {
@@ -258,5 +258,5 @@ func everyone(nodes []*Remote, common RemoteJob, lists []MemberList) (jobs []Rem
 
 // others returns the members that a source lists, and that have no job.
 func (j *RemoteJob) others(answers PeerAnswers) []OtherMember {
-	return CompareMembers(j.lists, ListOfTargets(j.Members), j.Lost, answers)
+	return compareMembers(j.lists, listOfTargets(j.Members), j.Lost, answers)
 }

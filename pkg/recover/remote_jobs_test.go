@@ -45,28 +45,28 @@ func TestJobs(t *testing.T) {
 		plan   func([]*Remote, RemoteJob) ([]RemoteJob, error)
 		want   string
 	}{
-		{"the longest log", func(a, b, _ *Remote, _ *RemoteJob) { a.Revision++; b.Index++ }, Rescue, "b:survivor a c"},
-		{"the highest term", func(_, b, c *Remote, _ *RemoteJob) { b.Index++; c.Term++ }, Rescue, "c:survivor b a"},
-		{"a log from before a restore", func(a, b, _ *Remote, _ *RemoteJob) { a.Term = 9; b.Revision += restore.DefaultBump }, Rescue, "b:survivor a c"},
-		{"a damaged log", func(a, _, _ *Remote, _ *RemoteJob) { a.Revision++; a.Damage = "crc" }, Rescue, "b:survivor c a"},
-		{"an empty cluster of one is no quorum", func(a, _, _ *Remote, _ *RemoteJob) { empty(a) }, Rescue, "b:survivor c a"},
-		{"a node revived by --force-new-cluster", func(_, b, _ *Remote, _ *RemoteJob) { empty(b); b.Revision = 1030 }, Rescue, "b:survivor a c"},
-		{"the others have a quorum of their own", func(a, b, _ *Remote, _ *RemoteJob) { empty(b); b.Revision, a.Quorum = 1030, true }, Rescue, ErrQuorum.Error()},
-		{"quorum", func(_, b, _ *Remote, _ *RemoteJob) { b.Quorum = true }, Rescue, ErrQuorum.Error()},
-		{"corrupt", func(_, b, _ *Remote, _ *RemoteJob) { b.Corrupt = true }, Rescue, ErrCorrupt.Error()},
-		{"no data", func(a, b, c *Remote, _ *RemoteJob) { blank(a); b.Revision, c.Revision = 1, 0 }, Rescue, ErrNoData.Error()},
-		{"only a revived node has data", func(a, b, c *Remote, _ *RemoteJob) { empty(a); b.Revision, c.Revision = 1, 0 }, Rescue, "a:survivor b c"},
-		{"another cluster", func(_, _, c *Remote, _ *RemoteJob) { c.Authority = "other" }, Rescue, ErrNodes.Error() + ": a and c belong to different clusters"},
-		{"twice", func(_, _, c *Remote, _ *RemoteJob) { c.Member = "b" }, Rescue, ErrNodes.Error() + ": b is named twice"},
-		{"not reached", func(_, _, c *Remote, _ *RemoteJob) { c.Member = "" }, Rescue, "can't reach the node of c; nothing was changed"},
-		{"lost", func(_, _, c *Remote, j *RemoteJob) { c.Member, j.Lost = "", []string{"c"} }, Rescue, "a:survivor b"},
-		{"not lost", func(_, _, _ *Remote, j *RemoteJob) { j.Lost = []string{"c"} }, Rescue, ErrNodes.Error() + ": c is named as lost, but is not switched off"},
+		{"the longest log", func(a, b, _ *Remote, _ *RemoteJob) { a.Revision++; b.Index++ }, rescueJobs, "b:survivor a c"},
+		{"the highest term", func(_, b, c *Remote, _ *RemoteJob) { b.Index++; c.Term++ }, rescueJobs, "c:survivor b a"},
+		{"a log from before a restore", func(a, b, _ *Remote, _ *RemoteJob) { a.Term = 9; b.Revision += restore.DefaultBump }, rescueJobs, "b:survivor a c"},
+		{"a damaged log", func(a, _, _ *Remote, _ *RemoteJob) { a.Revision++; a.Damage = "crc" }, rescueJobs, "b:survivor c a"},
+		{"an empty cluster of one is no quorum", func(a, _, _ *Remote, _ *RemoteJob) { empty(a) }, rescueJobs, "b:survivor c a"},
+		{"a node revived by --force-new-cluster", func(_, b, _ *Remote, _ *RemoteJob) { empty(b); b.Revision = 1030 }, rescueJobs, "b:survivor a c"},
+		{"the others have a quorum of their own", func(a, b, _ *Remote, _ *RemoteJob) { empty(b); b.Revision, a.Quorum = 1030, true }, rescueJobs, ErrQuorum.Error()},
+		{"quorum", func(_, b, _ *Remote, _ *RemoteJob) { b.Quorum = true }, rescueJobs, ErrQuorum.Error()},
+		{"corrupt", func(_, b, _ *Remote, _ *RemoteJob) { b.Corrupt = true }, rescueJobs, ErrCorrupt.Error()},
+		{"no data", func(a, b, c *Remote, _ *RemoteJob) { blank(a); b.Revision, c.Revision = 1, 0 }, rescueJobs, ErrNoData.Error()},
+		{"only a revived node has data", func(a, b, c *Remote, _ *RemoteJob) { empty(a); b.Revision, c.Revision = 1, 0 }, rescueJobs, "a:survivor b c"},
+		{"another cluster", func(_, _, c *Remote, _ *RemoteJob) { c.Authority = "other" }, rescueJobs, ErrNodes.Error() + ": a and c belong to different clusters"},
+		{"twice", func(_, _, c *Remote, _ *RemoteJob) { c.Member = "b" }, rescueJobs, ErrNodes.Error() + ": b is named twice"},
+		{"not reached", func(_, _, c *Remote, _ *RemoteJob) { c.Member = "" }, rescueJobs, "can't reach the node of c; nothing was changed"},
+		{"lost", func(_, _, c *Remote, j *RemoteJob) { c.Member, j.Lost = "", []string{"c"} }, rescueJobs, "a:survivor b"},
+		{"not lost", func(_, _, _ *Remote, j *RemoteJob) { j.Lost = []string{"c"} }, rescueJobs, ErrNodes.Error() + ": c is named as lost, but is not switched off"},
 		{"the nodes know the members", func(_, _, _ *Remote, _ *RemoteJob) {}, backup, "a:sum b c"},
 		{"only the backup knows them", func(a, b, c *Remote, _ *RemoteJob) { empty(a); empty(b); empty(c) }, backup,
 			"can't reach the node of replaced; nothing was changed"},
-		{"undo", func(_, b, _ *Remote, _ *RemoteJob) { b.Old = 700 }, UndoOnNodes, "b:back a:back c:back"},
-		{"nothing to undo", func(_, _, _ *Remote, _ *RemoteJob) {}, UndoOnNodes, ErrNoOldData.Error()},
-		{"already undone", func(_, b, _ *Remote, _ *RemoteJob) { b.Old, b.State.Plan = 700, &Plan{GivenUp: true} }, UndoOnNodes, ErrUndone.Error()},
+		{"undo", func(_, b, _ *Remote, _ *RemoteJob) { b.Old = 700 }, undoJobs, "b:back a:back c:back"},
+		{"nothing to undo", func(_, _, _ *Remote, _ *RemoteJob) {}, undoJobs, ErrNoOldData.Error()},
+		{"already undone", func(_, b, _ *Remote, _ *RemoteJob) { b.Old, b.State.Plan = 700, &Plan{GivenUp: true} }, undoJobs, ErrUndone.Error()},
 		{"go on", func(a, b, _ *Remote, _ *RemoteJob) { a.State, b.State.Plan = State{Plan: next}, next }, resume, "a:begun b:begun c"},
 		{"give up only this one", func(a, _, _ *Remote, j *RemoteJob) { a.State, j.Back = State{Plan: next}, true }, resume, "a:back"},
 		{"give up with a node that has tried before", func(a, b, _ *Remote, j *RemoteJob) {
@@ -116,10 +116,11 @@ func TestResumeWithARenamedServer(t *testing.T) {
 	a, b := new(Remote), new(Remote)
 	a.Member, a.PeerURLs, a.State.Plan = "a-00000000", at("a"), plan
 	b.Member, b.PeerURLs = "b-11111111", at("b")
-	if err, jobs := Unreached([]*Remote{a, b}, plan, nil), Resume([]*Remote{a, b}, RemoteJob{}); err != nil || len(jobs) != 2 {
+	if err, jobs := checkReached([]*Remote{a, b}, plan, nil), Resume([]*Remote{a, b}, RemoteJob{}); err != nil || len(jobs) != 2 {
 		t.Errorf("got %d jobs, %v", len(jobs), err)
 	}
-	if b.PeerURLs = at("c"); Unreached([]*Remote{a, b}, plan, nil) == nil {
+	b.PeerURLs = at("c")
+	if checkReached([]*Remote{a, b}, plan, nil) == nil {
 		t.Error("a server at another address is taken for the member")
 	}
 }

@@ -64,13 +64,17 @@ func TestLeftBehind(t *testing.T) {
 }
 
 func TestOpenInParallel(t *testing.T) {
+	program, err := node.ProgramFinder{}.Load(t.Context(), "", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for parallel, want := range map[bool]time.Duration{true: time.Second, false: 3 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			target, began := node.Target{Parallel: parallel, Shell: func(context.Context, string, io.Reader, io.Writer) error {
 				time.Sleep(time.Second)
 				return io.ErrClosedPipe
 			}}, time.Now()
-			if _, failed := OpenNodes(t.Context(), []node.Target{target, target, target}, "", nil); len(failed) != 3 || time.Since(began) != want {
+			if _, failed := OpenNodes(t.Context(), []node.Target{target, target, target}, program, nil); len(failed) != 3 || time.Since(began) != want {
 				t.Errorf("parallel %t: %v after %s", parallel, failed, time.Since(began))
 			}
 		})

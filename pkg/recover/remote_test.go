@@ -41,7 +41,7 @@ func TestAnotherBuildOnANodeIsRefused(t *testing.T) {
 			}
 			return answer(lookCall, in, out, lookAnswer{}, nil)
 		}
-		nodes, failed := OpenNodesWith(t.Context(), []node.Target{{Name: "node0", Shell: shell}}, program, func(string) {})
+		nodes, failed := OpenNodes(t.Context(), []node.Target{{Name: "node0", Shell: shell}}, program, func(string) {})
 		err := errors.Join(failed...)
 		if errors.Is(err, ErrProgram) != other || (len(nodes) == 0) != other {
 			t.Errorf("another build: %t; got %d nodes and the error %v", other, len(nodes), err)

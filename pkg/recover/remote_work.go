@@ -89,7 +89,7 @@ func start(ctx context.Context, job *RemoteJob) error {
 		return err
 	}
 	if job.Received != "" {
-		job.Snapshot = here.SnapshotPath()
+		job.Snapshot = here.snapshotPath()
 		if err := os.Rename(filepath.Join(inbox(here), filepath.Base(job.Received)), job.Snapshot); err != nil {
 			return err
 		}
@@ -156,8 +156,8 @@ func work(ctx context.Context, do Work) error {
 		r.Failure = sentinels.Pack(err)
 	}
 	if journal, _ := ReadJournal(nodecheck.Kubernetes); err != nil && job.Node != nil && !journal.UnderWay() {
-		_ = os.Remove(job.Node.SnapshotPath()) // a refusal leaves nothing behind
-		_ = os.Remove(filepath.Dir(job.Node.SnapshotPath()))
+		_ = os.Remove(job.Node.snapshotPath()) // a refusal leaves nothing behind
+		_ = os.Remove(filepath.Dir(job.Node.snapshotPath()))
 	}
 	return node.Save(resultFile, &r)
 }

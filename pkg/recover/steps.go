@@ -21,7 +21,7 @@ import (
 
 // do runs a step as far as currently possible, and records the progress in the journal. before is the state for which the
 // step was chosen.
-func (r *run) do(ctx context.Context, step Step, before State) {
+func (r *run) do(ctx context.Context, step protocolStep, before State) {
 	next := before
 	next.Trouble = ""
 	done, err := r.try(ctx, step, &next)
@@ -60,19 +60,19 @@ func (r *run) do(ctx context.Context, step Step, before State) {
 }
 
 // try runs a step. Any step may already have been run, fully or in part.
-func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err error) {
-	if s.Phase >= Stopped && step != VoteBack && step != Return { // these two let the kubelet stop the pods
+func (r *run) try(ctx context.Context, step protocolStep, s *State) (done bool, err error) {
+	if s.Phase >= Stopped && step != stepVoteBack && step != stepReturn { // these two let the kubelet stop the pods
 		if err := r.killLate(s.Phase); err != nil {
 			return false, err
 		}
 	}
 	switch step {
-	case Prepare:
+	case stepPrepare:
 		r.say(sayPrepare, s.Plan.age())
 		s.Phase = Prepared
 		s.Data, err = r.prepare(ctx, s.Plan)
 		return err == nil, err
-	case Stop:
+	case stepStop:
 		if err := r.sameData(s.Data); err != nil {
 			return false, err
 		}
@@ -88,25 +88,25 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		}
 		s.Phase = Stopped
 		return true, nil
-	case StartEtcd:
+	case stepStartEtcd:
 		r.say(sayStart, s.Plan.age())
 		if err := r.install(ctx); err != nil {
 			return false, err
 		}
 		s.Phase = Started
 		return true, r.Runner().Release(node.Etcd)
-	case Serve:
+	case stepServe:
 		return r.serve(ctx, s)
-	case VoteForward:
+	case stepVoteForward:
 		s.Vote = Forward
 		return true, nil
-	case StartAPIServer:
+	case stepStartAPIServer:
 		s.Phase = Answering
 		return r.startAPIServer(ctx, s)
-	case Finish:
+	case stepFinish:
 		s.Phase = Done
 		return r.finish(ctx, s)
-	case VoteBack:
+	case stepVoteBack:
 		if s.Phase >= Stopped {
 			if !s.Bare {
 				r.say("giving up: this node goes back to the old data when most others do")
@@ -117,10 +117,10 @@ func (r *run) try(ctx context.Context, step Step, s *State) (done bool, err erro
 		}
 		s.Phase, s.Vote = min(s.Phase, Stopped), Back
 		return true, nil
-	case Return:
+	case stepReturn:
 		return r.goBack(ctx, s)
-	case Rest: // keep only the files that may be needed again
-		err = errors.Join(os.RemoveAll(r.SnapshotPath()), os.RemoveAll(r.fresh()))
+	case stepRest: // keep only the files that may be needed again
+		err = errors.Join(os.RemoveAll(r.snapshotPath()), os.RemoveAll(r.fresh()))
 		_ = os.Remove(r.data()) // unless it has old data
 	}
 	r.sayWaiting(ctx, s.Plan)
@@ -184,7 +184,7 @@ func (r *run) prepare(ctx context.Context, plan *Plan) (data string, err error) 
 	if err := r.checkOrigin(ctx, plan); err != nil {
 		return "", err
 	}
-	if err := r.checkKeys(ctx, r.SnapshotPath()); err != nil {
+	if err := r.checkKeys(ctx, r.snapshotPath()); err != nil {
 		return "", err
 	}
 	restore.Sweep(r.fresh()) // the plan counts the free space
@@ -230,7 +230,7 @@ func (r *run) fits(plan *Plan) error {
 // fetch opens the plan's snapshot, and gets it first if it isn't here. discard is set if the file may become the new
 // database, which saves writing it twice: only the node that has made the plan serves it to others.
 func (r *run) fetch(ctx context.Context, plan *Plan) (file *snapshot.File, discard func() error, err error) {
-	path := r.SnapshotPath()
+	path := r.snapshotPath()
 	if file, err := snapshot.Open(ctx, path); err == nil && file.SHA256 == plan.SHA256 {
 		return file, nil, nil
 	}

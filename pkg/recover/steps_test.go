@@ -32,7 +32,7 @@ func TestPrepareUsesUpItsCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	second := &run{Node: newDisk(t, authority, "node1", "127.0.0.2").node(), journal: &Journal{}, peers: newPeers(trust, listener.Addr().(*net.TCPAddr).Port)}
-	defer second.peers.serve(listener, first.SnapshotPath(), nil)() //nolint:errcheck // the test is over
+	defer second.peers.serve(listener, first.snapshotPath(), nil)() //nolint:errcheck // the test is over
 	plan := &Plan{ID: "id", From: "node0", SHA256: file.SHA256, Members: []restore.Target{{Name: "node0", PeerURLs: first.PeerURLs}, {Name: "node1", PeerURLs: second.PeerURLs}}}
 	want, err := first.prepare(t.Context(), plan)
 	if err != nil {
@@ -44,7 +44,7 @@ func TestPrepareUsesUpItsCopy(t *testing.T) {
 			t.Fatalf("got %q, want %q: %v", got, want, err)
 		}
 		// Its copy is gone. A process that is killed leaves it like this.
-		if err := os.Link(database(second.fresh()), second.SnapshotPath()); err != nil {
+		if err := os.Link(database(second.fresh()), second.snapshotPath()); err != nil {
 			t.Fatal(err)
 		}
 	}

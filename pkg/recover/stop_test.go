@@ -116,16 +116,16 @@ func TestRescueWithoutKubelet(t *testing.T) {
 func TestStartedLate(t *testing.T) {
 	t.Parallel()
 	r, etcd := withoutKubelet(t, etcdPod)
-	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Stopped}); err != nil || etcd.endsWithin(time.Second) {
+	if _, err := r.try(t.Context(), stepWait, &State{Plan: &Plan{}, Phase: Stopped}); err != nil || etcd.endsWithin(time.Second) {
 		t.Fatalf("it was killed although it is not held: %v", err)
 	}
 	if _, err := r.Runner().Hold(allParts...); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Started}); err != nil || etcd.endsWithin(time.Second) {
+	if _, err := r.try(t.Context(), stepWait, &State{Plan: &Plan{}, Phase: Started}); err != nil || etcd.endsWithin(time.Second) {
 		t.Fatalf("it was killed although it has the new data: %v", err)
 	}
-	if _, err := r.try(t.Context(), Wait, &State{Plan: &Plan{}, Phase: Stopped}); err != nil || !etcd.endsWithin(time.Minute) {
+	if _, err := r.try(t.Context(), stepWait, &State{Plan: &Plan{}, Phase: Stopped}); err != nil || !etcd.endsWithin(time.Minute) {
 		t.Fatalf("it was not killed: %v", err)
 	}
 }

@@ -45,7 +45,7 @@ func (w Worker) Work(ctx context.Context, options Options) (*Proof, error) {
 	if err != nil || journal == nil {
 		return nil, err
 	}
-	if journal.State.Phase != Done || Prover(journal.State.Plan, options.Lost) != options.Node.Member {
+	if journal.State.Phase != Done || proverOf(journal.State.Plan, options.Lost) != options.Node.Member {
 		return nil, nil
 	}
 	if err := w.Settle(ctx, func(text string) { options.Notice(command.Textf("%s", text)) }); err != nil {
@@ -55,9 +55,9 @@ func (w Worker) Work(ctx context.Context, options Options) (*Proof, error) {
 	return w.Prove(ctx, journal)
 }
 
-// Prover returns the member whose node tests the control plane after a recovery: the one that had the data, unless it
+// proverOf returns the member whose node tests the control plane after a recovery: the one that had the data, unless it
 // was lost meanwhile.
-func Prover(plan *Plan, lost []string) string {
+func proverOf(plan *Plan, lost []string) string {
 	for _, m := range plan.Members {
 		if slices.Contains(lost, plan.From) && !slices.Contains(lost, m.Name) {
 			return m.Name

@@ -26,8 +26,8 @@ type Backup struct {
 	Deleting []string               // as in [recover.Review]
 }
 
-// ReadFile chooses the files for a snapshot from [source.ForNode]. If none fits, the error has a [*Rejection].
-func ReadFile(ctx context.Context, from *source.Restorable, candidates []Candidate, now time.Time) (*Backup, error) {
+// readSnapshot chooses the files for a snapshot from [source.ForNode]. If none fits, the error has a [*Rejection].
+func readSnapshot(ctx context.Context, from *source.Restorable, candidates []Candidate, now time.Time) (*Backup, error) {
 	file, size, done, err := from.File.Reader()
 	if err != nil {
 		return nil, err
@@ -42,9 +42,9 @@ func ReadFile(ctx context.Context, from *source.Restorable, candidates []Candida
 	return b, b.choose(ctx, data, candidates, now)
 }
 
-// ReadArchive is [ReadFile] for a state of an archive. Without candidates, it takes those of the archive. The data is
+// readArchive is [ReadFile] for a state of an archive. Without candidates, it takes those of the archive. The data is
 // kept in scratch meanwhile, encrypted.
-func ReadArchive(ctx context.Context, from *source.Plan, scratch string, candidates []Candidate, now time.Time) (_ *Backup, err error) {
+func readArchive(ctx context.Context, from *source.Plan, scratch string, candidates []Candidate, now time.Time) (_ *Backup, err error) {
 	if candidates == nil {
 		if candidates, err = StoredFiles(ctx, from.Archive); err != nil {
 			return nil, err

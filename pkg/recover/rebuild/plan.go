@@ -22,7 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// Plan is what a rebuild is going to do. Only the one from [NewPlan] can be carried out.
+// Plan is what a rebuild is going to do. Only the one from [PlanMachine] can be carried out.
 type Plan struct {
 	Node      string `json:"node"`
 	Address   string `json:"address"`
@@ -212,8 +212,8 @@ func unique(items []string) (once []string) {
 // clockLimit is how long before its making kubeadm lets a certificate be valid.
 const clockLimit = 5 * time.Minute
 
-// NewPlan plans the rebuild of a machine. It does no I/O. The error is a [*Refusal].
-func NewPlan(m Survey, b *Backup, r Request) (*Plan, error) {
+// newPlan plans the rebuild of a machine. It does no I/O. The error is a [*Refusal].
+func newPlan(m Survey, b *Backup, r Request) (*Plan, error) {
 	o, err := readOld(b)
 	if err != nil {
 		return nil, err

@@ -102,7 +102,7 @@ func (w *world) plan() (*Plan, error) {
 	for _, name := range slices.Sorted(maps.Keys(w.files)) {
 		set.Files = append(set.Files, nodefiles.File{Path: name, Mode: 0o777, Data: []byte(w.files[name])})
 	}
-	return NewPlan(w.machine, &Backup{Fit: &Fit{Files: set, Chosen: &FilesOrigin{}, Cluster: &w.cluster}, Size: w.size, Deleting: w.deleting}, w.request)
+	return newPlan(w.machine, &Backup{Fit: &Fit{Files: set, Chosen: &FilesOrigin{}, Cluster: &w.cluster}, Size: w.size, Deleting: w.deleting}, w.request)
 }
 
 func (w *world) mustPlan(t *testing.T) *Plan {

@@ -145,7 +145,7 @@ func explainKubelet(found []nodecheck.Obstacle) []nodecheck.Obstacle {
 
 // nodes opens the prepared machine as the only node of a recovery.
 func (m *Machine) nodes(ctx context.Context) ([]*recover.Remote, error) {
-	nodes, failed := recover.OpenNodesWith(ctx, []node.Target{{Name: m.target.Name, Shell: m.target.Shell}}, m.program, m.notice)
+	nodes, failed := recover.OpenNodes(ctx, []node.Target{{Name: m.target.Name, Shell: m.target.Shell}}, m.program, m.notice)
 	return nodes, errors.Join(failed...)
 }
 

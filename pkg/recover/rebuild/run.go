@@ -113,7 +113,7 @@ func (p *MachinePlan) planAnew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.Plan, err = NewPlan(m.Survey, state, *r)
+	p.Plan, err = newPlan(m.Survey, state, *r)
 	if err != nil {
 		return err
 	}
@@ -129,14 +129,14 @@ func (p *MachinePlan) planAnew(ctx context.Context) error {
 func (p *MachinePlan) readBackup(ctx context.Context) (*Backup, error) {
 	r := &p.request
 	if r.File != nil {
-		return ReadFile(ctx, r.File, r.Files, r.Now())
+		return readSnapshot(ctx, r.File, r.Files, r.Now())
 	}
 	archive, err := source.PlanArchive(ctx, r.Source, r.Moment)
 	if err != nil {
 		return nil, err
 	}
 	p.Archive, r.Highest = archive, archive.Highest
-	return ReadArchive(ctx, archive, r.Source.Scratch, r.Files, r.Now())
+	return readArchive(ctx, archive, r.Source.Scratch, r.Files, r.Now())
 }
 
 // system returns the distribution that the backup is from, if it shows one.
