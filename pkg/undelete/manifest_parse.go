@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// maxObject is the size of one object or List. To read it takes about 35 times as much memory. An API server takes 3 MiB.
+	// maxObject is the size of one object. To read it takes about 35 times as much memory. An API server takes 3 MiB.
 	maxObject  = 4 << 20
 	maxObjects = 200_000
 	maxName    = 1024
@@ -28,6 +28,8 @@ const (
 
 // errLimit is wrapped by the errors for a manifest that kubectl may have read.
 var errLimit = errors.New("is past a limit")
+
+var errLargeObject = fmt.Errorf("%w: an object has more than %d MiB", errLimit, maxObject>>20)
 
 // parse adds the objects of a manifest in YAML or JSON. Its errors repeat no value, because a manifest may have Secrets.
 func (r *ManifestReader) parse(content []byte) error {
@@ -52,6 +54,24 @@ func (r *ManifestReader) parse(content []byte) error {
 
 // addDocument adds the objects of a document that begins in a line.
 func (r *ManifestReader) addDocument(document []byte, line int) error {
+	err := r.addObjects(document, line)
+	if !errors.Is(err, errLargeObject) {
+		return err
+	}
+	lists := cutList(document)
+	if lists == nil {
+		return err
+	}
+	for list, skipped := range lists {
+		if err := r.addObjects(list, line+skipped); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addObjects is addDocument for a text that is parsed at once.
+func (r *ManifestReader) addObjects(document []byte, line int) error {
 	if err := checkLimits(document, line); err != nil {
 		return err
 	}
@@ -72,9 +92,7 @@ func (r *ManifestReader) addDocument(document []byte, line int) error {
 // checkLimits refuses a document that would take too much memory. It may begin with any number of objects in JSON. Those have
 // no aliases, and are read one by one.
 func checkLimits(document []byte, line int) error {
-	tooLarge := func() error {
-		return fmt.Errorf("%w: an object or a List from line %d on has more than %d MiB", errLimit, line, maxObject>>20)
-	}
+	tooLarge := func() error { return fmt.Errorf("%w: see line %d", errLargeObject, line) }
 	values, rest := json.NewDecoder(bytes.NewReader(document)), document
 	for yaml.IsJSONBuffer(rest) && values.Decode(&struct{}{}) == nil {
 		after := document[values.InputOffset():]
