@@ -63,9 +63,9 @@ type Options struct {
 
 // Paths in the container. Scratch is for encrypted data waiting to be uploaded.
 const (
-	CertDir = "/etcd-certs"
-	KeyDir  = "/writer-key"
-	Scratch = "/scratch"
+	certDir = "/etcd-certs"
+	keyDir  = "/writer-key"
+	scratch = "/scratch"
 )
 
 const appName = "kubectl-etcd-agent"
@@ -147,7 +147,7 @@ func podSpec(o Options, c corev1.Container, grace int64) corev1.PodSpec {
 // container returns a container that runs command with the node's certificates.
 func container(o Options, name string, command ...string) corev1.Container {
 	no, yes := false, true
-	command = append(command, "--cacert", path.Join(CertDir, "ca.crt"), "--cert", path.Join(CertDir, "client.crt"), "--key", path.Join(CertDir, "client.key"))
+	command = append(command, "--cacert", path.Join(certDir, "ca.crt"), "--cert", path.Join(certDir, "client.crt"), "--key", path.Join(certDir, "client.key"))
 	c := corev1.Container{
 		Name: name, Image: o.Image, ImagePullPolicy: corev1.PullIfNotPresent,
 		Args: append(command, literal(o.Args)...),
@@ -160,14 +160,14 @@ func container(o Options, name string, command ...string) corev1.Container {
 			Limits:   corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("1Gi")},
 		},
 		VolumeMounts: []corev1.VolumeMount{
-			{Name: "ca", MountPath: path.Join(CertDir, "ca.crt"), ReadOnly: true},
-			{Name: "cert", MountPath: path.Join(CertDir, "client.crt"), ReadOnly: true},
-			{Name: "key", MountPath: path.Join(CertDir, "client.key"), ReadOnly: true},
-			{Name: "scratch", MountPath: Scratch},
+			{Name: "ca", MountPath: path.Join(certDir, "ca.crt"), ReadOnly: true},
+			{Name: "cert", MountPath: path.Join(certDir, "client.crt"), ReadOnly: true},
+			{Name: "key", MountPath: path.Join(certDir, "client.key"), ReadOnly: true},
+			{Name: "scratch", MountPath: scratch},
 		},
 	}
 	for i, file := range []string{o.CA, o.Cert, o.Key} {
-		if _, name := CertificateMount(file, NodeEnv); name != "" {
+		if _, name := certificateMount(file, NodeEnv); name != "" {
 			c.VolumeMounts[i].SubPathExpr, c.Env = name, []corev1.EnvVar{fromField(NodeEnv, "spec.nodeName")}
 		}
 	}
@@ -183,7 +183,7 @@ func fromField(name, field string) corev1.EnvVar {
 }
 
 func backupContainer(o Options, command ...string) corev1.Container {
-	c := container(o, "backup", append(command, "--scratch-dir", Scratch)...)
+	c := container(o, "backup", append(command, "--scratch-dir", scratch)...)
 	if o.Folder != "" {
 		// No propagation: containerd and CRI-O refuse it unless the node's mount is shared or a slave. An agent that
 		// misses its archive at the start ends, and the next container gets the folder anew.
@@ -191,8 +191,8 @@ func backupContainer(o Options, command ...string) corev1.Container {
 		c.SecurityContext.Capabilities.Add = []corev1.Capability{"DAC_OVERRIDE"} // the folder may belong to any user
 	}
 	if o.SignKey != "" {
-		c.Args = append(c.Args, "--sign-key", path.Join(KeyDir, "sign-key"))
-		c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "sign-key", MountPath: KeyDir, ReadOnly: true})
+		c.Args = append(c.Args, "--sign-key", path.Join(keyDir, "sign-key"))
+		c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "sign-key", MountPath: keyDir, ReadOnly: true})
 	}
 	if o.EnvFrom != "" {
 		c.EnvFrom = []corev1.EnvFromSource{{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: o.EnvFrom}}}}
@@ -204,7 +204,7 @@ func backupContainer(o Options, command ...string) corev1.Container {
 // CA's private key in their folder.
 func volumes(o Options) []corev1.Volume {
 	file := func(name, path string) corev1.Volume {
-		host, _ := CertificateMount(path, NodeEnv)
+		host, _ := certificateMount(path, NodeEnv)
 		return corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{HostPath: host}}
 	}
 	list := []corev1.Volume{

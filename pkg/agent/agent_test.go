@@ -46,7 +46,7 @@ func TestDaemonSetGetsLittle(t *testing.T) {
 	}
 	args := strings.Join(c.Args, " ")
 	for _, name := range []string{"ca.crt", "client.crt", "client.key"} {
-		if file := path.Join(CertDir, name); !mounted[file] || !strings.Contains(args, file) {
+		if file := path.Join(certDir, name); !mounted[file] || !strings.Contains(args, file) {
 			t.Errorf("%s is not mounted to be read, or not used: %s", file, args)
 		}
 	}
@@ -62,7 +62,7 @@ func TestDaemonSetGetsLittle(t *testing.T) {
 func TestDaemonSetWithoutAFolder(t *testing.T) {
 	pod := DaemonSet(Options{CA: "/a", Cert: "/b", Key: "/c"}).Spec.Template.Spec
 	for _, m := range pod.Containers[0].VolumeMounts {
-		if !m.ReadOnly && !strings.HasPrefix(m.MountPath, Scratch) {
+		if !m.ReadOnly && !strings.HasPrefix(m.MountPath, scratch) {
 			t.Errorf("%s can be written to", m.MountPath)
 		}
 	}
@@ -75,7 +75,7 @@ func TestDaemonSetWithoutAFolder(t *testing.T) {
 func TestDaemonSetSigning(t *testing.T) {
 	pod := DaemonSet(Options{SignKey: "writer"}).Spec.Template.Spec
 	volume, mount := pod.Volumes[4], pod.Containers[0].VolumeMounts[4]
-	if volume.Secret == nil || volume.Secret.SecretName != "writer" || mount.Name != volume.Name || mount.MountPath != KeyDir || !mount.ReadOnly {
+	if volume.Secret == nil || volume.Secret.SecretName != "writer" || mount.Name != volume.Name || mount.MountPath != keyDir || !mount.ReadOnly {
 		t.Errorf("the key is %+v, mounted as %+v", volume, mount)
 	}
 	if args := strings.Join(pod.Containers[0].Args, " "); !strings.HasSuffix(args, "--sign-key /writer-key/sign-key") {

@@ -54,7 +54,7 @@ func DaemonSet(o Options) *appsv1.DaemonSet {
 		template.Labels["azure.workload.identity/use"] = "true" // Azure's webhook ignores other pods
 	}
 	addWaiting(pod)
-	AddFileFlags(pod, o.NodeFiles)
+	addFileFlags(pod, o.NodeFiles)
 	if o.StoreCA != "" {
 		addStoreCA(&template, o.StoreCA)
 	}
@@ -79,7 +79,7 @@ func addWaiting(pod *corev1.PodSpec) {
 	host := &corev1.HostPathVolumeSource{Path: waitingOnNode, Type: new(corev1.HostPathDirectoryOrCreate)}
 	pod.Volumes = append(pod.Volumes, corev1.Volume{Name: backup.WaitingDir, VolumeSource: corev1.VolumeSource{HostPath: host}})
 	c := &pod.Containers[0]
-	c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: backup.WaitingDir, MountPath: path.Join(Scratch, backup.WaitingDir)})
+	c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: backup.WaitingDir, MountPath: path.Join(scratch, backup.WaitingDir)})
 }
 
 func daemon(o Options) corev1.Container {

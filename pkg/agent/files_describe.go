@@ -94,7 +94,7 @@ func unmounted(root, file string) *FileMount {
 	} else if linked {
 		file = path.Join(path.Dir(file), target)
 	}
-	mount := MountForFile(file)
+	mount := mountForFile(file)
 	if _, err := os.Stat(filepath.Join(root, mount.Path)); err == nil || strings.HasPrefix(file, nodefiles.Folder+"/") {
 		return nil
 	}

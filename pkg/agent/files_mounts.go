@@ -22,9 +22,9 @@ type FileMount struct {
 	File bool   `json:"file,omitempty"`
 }
 
-// MountForFile returns the mount through which an agent reads a file. That is its folder, because a file that is mounted
+// mountForFile returns the mount through which an agent reads a file. That is its folder, because a file that is mounted
 // alone keeps its old content when an editor replaces it. But the agent gets no folder that much else shares.
-func MountForFile(file string) FileMount {
+func mountForFile(file string) FileMount {
 	dir := path.Dir(file)
 	shared := strings.Count(dir, "/") < 2 || slices.Contains([]string{"/var/lib", "/var/run", "/var/lib/kubelet"}, dir) ||
 		path.Dir(dir) == "/home" || strings.HasPrefix(dir, "/run/") || strings.HasPrefix(dir, "/var/run/")
@@ -43,7 +43,7 @@ func MountsForPod(pod corev1.Pod) (mounts []FileMount) {
 		}
 	}
 	for _, need := range nodefiles.Outside([]corev1.Pod{pod}) {
-		switch kind, m := kinds[need.Path], MountForFile(need.Path); {
+		switch kind, m := kinds[need.Path], mountForFile(need.Path); {
 		case kind == corev1.HostPathDirectory, kind == corev1.HostPathDirectoryOrCreate:
 			mounts = append(mounts, FileMount{Path: need.Path})
 		case !m.File, kind != corev1.HostPathUnset, path.Ext(need.Path) != "" && path.Ext(need.Path) != ".d": // with the wrong kind, the pod would not start
@@ -55,7 +55,7 @@ func MountsForPod(pod corev1.Pod) (mounts []FileMount) {
 
 // FileMounts returns kubeadm's paths and more, sorted, and without those that are inside another one.
 func FileMounts(more ...FileMount) (mounts []FileMount) {
-	all := append([]FileMount{{Path: nodefiles.Folder}, MountForFile(nodefiles.KubeletFlags)}, more...)
+	all := append([]FileMount{{Path: nodefiles.Folder}, mountForFile(nodefiles.KubeletFlags)}, more...)
 	slices.SortStableFunc(all, func(a, b FileMount) int { return strings.Compare(a.Path, b.Path) })
 	for _, m := range all {
 		if !slices.ContainsFunc(mounts, func(outer FileMount) bool { return strings.HasPrefix(m.Path+"/", outer.Path+"/") }) {
@@ -65,8 +65,8 @@ func FileMounts(more ...FileMount) (mounts []FileMount) {
 	return mounts
 }
 
-// AddFileFlags mounts the paths into an agent's pod, read-only.
-func AddFileFlags(pod *corev1.PodSpec, mounts []FileMount) {
+// addFileFlags mounts the paths into an agent's pod, read-only.
+func addFileFlags(pod *corev1.PodSpec, mounts []FileMount) {
 	c := &pod.Containers[0]
 	for i, m := range mounts {
 		name, kind := volumePrefix+strconv.Itoa(i), corev1.HostPathDirectoryOrCreate // a missing path must not stop the backup of etcd

@@ -44,7 +44,7 @@ func TestMountsAreReadOnlyAndNotNested(t *testing.T) {
 		FileMount{Path: "/etc/kubernetes/pki"})
 	want := []FileMount{{Path: "/etc/enc"}, {Path: "/etc/enc-2"}, {Path: "/etc/kubernetes"}, {Path: "/var/lib/kubelet/kubeadm-flags.env", File: true}}
 	pod := corev1.PodSpec{Containers: []corev1.Container{{SecurityContext: &corev1.SecurityContext{Capabilities: &corev1.Capabilities{}}}}}
-	if AddFileFlags(&pod, mounts); len(pod.Volumes) != len(want) || !slices.Equal(FileFolders(pod), want[:3]) {
+	if addFileFlags(&pod, mounts); len(pod.Volumes) != len(want) || !slices.Equal(FileFolders(pod), want[:3]) {
 		t.Fatalf("it mounts %v, and keeps %v", pod.Volumes, FileFolders(pod))
 	}
 	for i, m := range pod.Containers[0].VolumeMounts {

@@ -68,9 +68,9 @@ func dangling(scheme string, env map[string]string) (names []string) {
 // sasEnd matches the field "signed expiry" of a shared access signature.
 var sasEnd = regexp.MustCompile(`(?:^|[?&=])se=([^&;"'\s]+)`)
 
-// TokenEnd returns when the SAS token in the variables for Azure expires, or the zero time if none is used or it doesn't
+// tokenEnd returns when the SAS token in the variables for Azure expires, or the zero time if none is used or it doesn't
 // say.
-func TokenEnd(env map[string]string) time.Time {
+func tokenEnd(env map[string]string) time.Time {
 	m := sasEnd.FindStringSubmatch(cmp.Or(env["AZURE_STORAGE_SAS_TOKEN"], env["AZURE_STORAGE_CONNECTION_STRING"], env["AZURE_STORAGEBLOB_CONNECTIONSTRING"]))
 	if m == nil || env["AZURE_STORAGE_KEY"] != "" {
 		return time.Time{}
@@ -84,12 +84,12 @@ func TokenEnd(env map[string]string) time.Time {
 	return time.Time{}
 }
 
-// LoginWarnings returns what will stop agents that have these variables, now or later.
-func LoginWarnings(scheme string, env map[string]string, now time.Time) (warnings []warning.Warning) {
+// loginWarnings returns what will stop agents that have these variables, now or later.
+func loginWarnings(scheme string, env map[string]string, now time.Time) (warnings []warning.Warning) {
 	for _, name := range dangling(scheme, env) {
 		warnings = append(warnings, warning.Advisory("the Secret has %s, but the agents' pods have no such file or profile unless their image does: remove it", name))
 	}
-	if end := TokenEnd(env); scheme == "azblob" && !end.IsZero() && end.Before(now.AddDate(10, 0, 0)) {
+	if end := tokenEnd(env); scheme == "azblob" && !end.IsZero() && end.Before(now.AddDate(10, 0, 0)) {
 		warnings = append(warnings, warning.Advisory("the SAS token expires on %s, and the backup stops then: replace it before", end.UTC().Format(time.DateOnly)))
 	}
 	return warnings

@@ -22,8 +22,8 @@ type Trust struct {
 	chains [][][]*x509.Certificate // for each connection
 }
 
-// NewTrust takes the certificates that the agents get anyway, and the files of CAs that the user's settings name, in PEM.
-func NewTrust(given []byte, bundles ...[]byte) *Trust {
+// newTrust takes the certificates that the agents get anyway, and the files of CAs that the user's settings name, in PEM.
+func newTrust(given []byte, bundles ...[]byte) *Trust {
 	t := &Trust{given: certificates(given)}
 	for _, file := range bundles {
 		t.bundles = append(t.bundles, certificates(file))

@@ -34,7 +34,7 @@ func TestTrust(t *testing.T) {
 		"among public roots": {bundle: slices.Concat(public, next, ca.PEM), missing: ca.PEM, leftOut: true},
 		"only public roots":  {bundle: public, missing: ca.PEM},
 	} {
-		trust := NewTrust(test.given, test.bundle)
+		trust := newTrust(test.given, test.bundle)
 		request, err := http.NewRequestWithContext(trust.Watch(t.Context()), http.MethodGet, endpoint, nil)
 		if err != nil {
 			t.Fatal(err)

@@ -77,9 +77,9 @@ func without(hosts []discover.Pod, files discover.NodeFiles) (nodes []string) {
 	return nodes
 }
 
-// CertificateMount returns the volume for a path from [SharedCertificate]. If the file has its node's name, the volume is its folder, and
+// certificateMount returns the volume for a path from [SharedCertificate]. If the file has its node's name, the volume is its folder, and
 // subPathExpr selects the file from it, by the variable that has the node's name.
-func CertificateMount(file, variable string) (volume *corev1.HostPathVolumeSource, subPathExpr string) {
+func certificateMount(file, variable string) (volume *corev1.HostPathVolumeSource, subPathExpr string) {
 	dir, name := path.Split(file)
 	if !strings.Contains(name, nodeName) {
 		return &corev1.HostPathVolumeSource{Path: file, Type: new(corev1.HostPathFile)}, ""

@@ -79,8 +79,8 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 	if err != nil {
 		s.Warnings = append(s.Warnings, ServiceUnknown(err))
 	}
-	s.Warnings = slices.Concat(s.Warnings, hostWarnings(host, s.InCluster), LoginWarnings(location.Scheme(), login.Env, time.Now()))
-	trust := NewTrust([]byte(r.Options.StoreCA), caFiles(location, login)...)
+	s.Warnings = slices.Concat(s.Warnings, hostWarnings(host, s.InCluster), loginWarnings(location.Scheme(), login.Env, time.Now()))
+	trust := newTrust([]byte(r.Options.StoreCA), caFiles(location, login)...)
 	bucket, err := store.OpenBucketWith(ctx, location.Text(), false, store.Access{CA: trust.All(), Env: login.Env})
 	if err != nil && r.Options.ServiceAccount == "" && (!r.Untried || !errors.Is(err, store.ErrNoKeys)) { // the nodes may have a login
 		return s, err
@@ -123,7 +123,7 @@ func (in *Installer) login(ctx context.Context, r StoreRequest, s *Store) (login
 		login, err = ownLogin(ctx, r)
 		s.Credentials = login.Env
 	}
-	if end := TokenEnd(login.Env); err == nil && r.Location.Scheme() == "azblob" && !end.IsZero() && time.Until(end) < 24*time.Hour {
+	if end := tokenEnd(login.Env); err == nil && r.Location.Scheme() == "azblob" && !end.IsZero() && time.Until(end) < 24*time.Hour {
 		err = fmt.Errorf("%w: the SAS token ends at %s", ErrExpiringKeys, end.UTC().Format(time.RFC3339))
 	}
 	return login, err

@@ -109,12 +109,12 @@ func (o CaptureOptions) withDefaults() CaptureOptions {
 	return o
 }
 
-// CompactedError is ErrCompacted with the revision at which etcd was compacted.
-type CompactedError struct{ Floor segment.Revision }
+// compactedError is ErrCompacted with the revision at which etcd was compacted.
+type compactedError struct{ Floor segment.Revision }
 
-func (e *CompactedError) Error() string {
+func (e *compactedError) Error() string {
 	return fmt.Sprintf("%v: etcd was compacted at revision %d", ErrCompacted, e.Floor)
 }
 
 // Is makes errors.Is(e, ErrCompacted) true.
-func (e *CompactedError) Is(target error) bool { return target == ErrCompacted }
+func (e *compactedError) Is(target error) bool { return target == ErrCompacted }

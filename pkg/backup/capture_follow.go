@@ -189,7 +189,7 @@ func (f *follower) answer(ctx context.Context, feed *feed, a captureAnswer, comp
 	r := a.response
 	switch {
 	case r.Canceled && r.CompactRevision != 0:
-		return &CompactedError{segment.Revision(r.CompactRevision)}
+		return &compactedError{segment.Revision(r.CompactRevision)}
 	case r.Canceled:
 		return fmt.Errorf("etcd ended the watch: %s", r.CancelReason)
 	case r.Created:
@@ -251,7 +251,7 @@ func (f *follower) refuseCompacted(ctx context.Context, feed *feed, revision seg
 	case err != nil:
 		return fmt.Errorf("ask whether revision %d is compacted: %w", revision, err)
 	case compacted:
-		return &CompactedError{revision}
+		return &compactedError{revision}
 	}
 	return nil
 }

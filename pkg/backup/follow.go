@@ -120,7 +120,7 @@ type session struct {
 	company  atomic.Pointer[company]
 	up       *uploader
 
-	inherited []*WaitingFile // between locate and follow
+	inherited []*waitingFile // between locate and follow
 }
 
 func newSession(options ArchiveOptions) *session {
@@ -187,7 +187,7 @@ func (s *session) follow(ctx context.Context) error {
 			last.UTC().Format(time.RFC3339))})
 	}
 	s.notify(Notice{Start: &StartNotice{Timeline: s.timeline, Revision: s.tip.stored.Revision, Until: s.tip.stored.Time, LastBase: s.tip.lastBase}})
-	spool := &spool{dir: s.options.ScratchDir, max: s.options.SpoolMax, folder: WaitingIn(s.options.ScratchDir, s.options.Archive), warn: s.warn}
+	spool := &spool{dir: s.options.ScratchDir, max: s.options.SpoolMax, folder: waitingIn(s.options.ScratchDir, s.options.Archive), warn: s.warn}
 	if s.up != nil && s.up.writer != s.writer { // the last segment may exist under both IDs: see uploader.put
 		s.writer = segment.WriterID(s.options.Random())
 	}

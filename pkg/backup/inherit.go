@@ -35,7 +35,7 @@ func UploadWaiting(ctx context.Context, options ArchiveOptions) error {
 		defer cancel()
 		return admit(ctx, options.Archive, func(store.Identity) error { return nil })
 	})
-	err := WaitingIn(options.ScratchDir, options.Archive).Claim(ctx, warn, func(file *WaitingFile) error {
+	err := waitingIn(options.ScratchDir, options.Archive).Claim(ctx, warn, func(file *waitingFile) error {
 		ctx, cancel := context.WithTimeout(ctx, putTimeout)
 		defer cancel()
 		err := admitted()
@@ -56,7 +56,7 @@ func UploadWaiting(ctx context.Context, options ArchiveOptions) error {
 	return nil
 }
 
-func putInherited(ctx context.Context, a *store.Archive, file *WaitingFile) error {
+func putInherited(ctx context.Context, a *store.Archive, file *waitingFile) error {
 	e := file.Envelope
 	err := a.PutSegment(ctx, store.TimelineID(e.Timeline), e, file.Body())
 	if errors.Is(err, store.ErrExists) { // as in uploader.put
@@ -66,7 +66,7 @@ func putInherited(ctx context.Context, a *store.Archive, file *WaitingFile) erro
 	return err
 }
 
-func inheritedNotice(file *WaitingFile, stillWaiting int) Notice {
+func inheritedNotice(file *waitingFile, stillWaiting int) Notice {
 	e := file.Envelope
 	return Notice{Inherited: &SegmentNotice{Summary: e.Summary, Writer: e.Writer, Bytes: e.Body.Size, Waiting: stillWaiting}}
 }
@@ -84,7 +84,7 @@ func (s *session) warn(w warning.Warning) { s.notify(Notice{Warning: w}) }
 // upload: the store may still refuse it.
 func (s *session) inherit(ctx context.Context) error {
 	s.disinherit()
-	return WaitingIn(s.options.ScratchDir, s.options.Archive).Claim(ctx, s.warn, func(file *WaitingFile) error {
+	return waitingIn(s.options.ScratchDir, s.options.Archive).Claim(ctx, s.warn, func(file *waitingFile) error {
 		s.inherited = append(s.inherited, file)
 		return nil
 	})
@@ -109,7 +109,7 @@ func (s *session) inheritLater(ctx context.Context) error {
 }
 
 // extend moves the tip to the end of the files that continue it. They are sorted.
-func (p *tip) extend(files []*WaitingFile) {
+func (p *tip) extend(files []*waitingFile) {
 	for _, file := range files {
 		e := file.Envelope
 		next := p.point.Revision + 1

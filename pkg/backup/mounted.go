@@ -19,13 +19,13 @@ import (
 // LocalDiskConsent is the file with which a user allows backups into a folder although its share is not mounted.
 const LocalDiskConsent = ".keep"
 
-// NotMountedError means that the share of a folder is probably not mounted.
-type NotMountedError struct {
+// notMountedError means that the share of a folder is probably not mounted.
+type notMountedError struct {
 	Archive string
 	Mount   string // where the share should be; empty if that is not known
 }
 
-func (e *NotMountedError) Error() string {
+func (e *notMountedError) Error() string {
 	if e.Mount == "" {
 		return fmt.Sprintf("the archive %s was there at the last start, and is gone: its share is probably not mounted", e.Archive)
 	}
@@ -46,7 +46,7 @@ func (f CheckMounted) Check() error {
 	if f.InPod {
 		_, unknown := os.ReadFile(f.memory())
 		if _, err := os.Stat(f.Archive); unknown == nil && errors.Is(err, fs.ErrNotExist) {
-			return &NotMountedError{Archive: f.Archive}
+			return &notMountedError{Archive: f.Archive}
 		}
 		return nil
 	}
@@ -54,7 +54,7 @@ func (f CheckMounted) Check() error {
 		return nil
 	}
 	if point := f.missingMount(); point != "" {
-		return &NotMountedError{Archive: f.Archive, Mount: point}
+		return &notMountedError{Archive: f.Archive, Mount: point}
 	}
 	return nil
 }

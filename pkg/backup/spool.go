@@ -23,7 +23,7 @@ var ErrSpoolFull = hint.New("too many changes wait to be uploaded",
 // folder, and outlive the process. Others are encrypted with a key in memory, and end with it.
 type spool struct {
 	dir    string
-	folder *WaitingFolder // may be nil
+	folder *waitingFolder // may be nil
 	max    int64
 	warn   func(warning.Warning)
 	warned sync.Once
@@ -66,7 +66,7 @@ func (s *spool) notKept(err error) {
 // spoolFile is the body of one segment. It is in either named or scratch.
 type spoolFile struct {
 	spool   *spool
-	named   *WaitingFile
+	named   *waitingFile
 	scratch *durable.Scratch
 	size    int64
 	sum     hash.Hash

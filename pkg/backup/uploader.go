@@ -34,7 +34,7 @@ type uploader struct {
 	timeline  store.TimelineID // empty until decide is called
 	before    segment.Digest   // digest of the last segment's envelope
 	last      segment.Revision // last revision that was uploaded
-	inherited []*WaitingFile   // of earlier writers; they go first, into their own timelines
+	inherited []*waitingFile   // of earlier writers; they go first, into their own timelines
 	queue     []sealedBody
 	changed   chan struct{} // signals a change of queue or timeline
 }
@@ -80,7 +80,7 @@ func (u *uploader) envelope(b sealedBody, t store.TimelineID) *segment.Envelope 
 }
 
 // inherit queues the files of earlier writers. They count towards the spool's limit, so restarts can't fill the disk.
-func (u *uploader) inherit(files []*WaitingFile, s *spool) {
+func (u *uploader) inherit(files []*waitingFile, s *spool) {
 	u.inherited, u.spool = files, s
 	for _, file := range files {
 		s.used += file.Envelope.Body.Size

@@ -30,31 +30,31 @@ const (
 	lengthSize = 4 // of the field at the end of a file
 )
 
-// WaitingFolder has the waiting segments of one archive.
-type WaitingFolder struct {
+// waitingFolder has the waiting segments of one archive.
+type waitingFolder struct {
 	archive *store.Archive
 	dir     string
 	prefix  string // of the names
 }
 
-// WaitingIn returns the Folder in a scratch folder, or nil if the archive is not encrypted: plain text must not stay on the disk.
-func WaitingIn(scratch string, archive *store.Archive) *WaitingFolder {
+// waitingIn returns the Folder in a scratch folder, or nil if the archive is not encrypted: plain text must not stay on the disk.
+func waitingIn(scratch string, archive *store.Archive) *waitingFolder {
 	if scratch == "" || !archive.Encrypts() {
 		return nil
 	}
 	place, _, _ := strings.Cut(archive.Location(), "?") // the way to a bucket may be corrected between two writers
 	sum := sha256.Sum256([]byte(place))
-	return &WaitingFolder{archive: archive, dir: filepath.Join(scratch, WaitingDir), prefix: fmt.Sprintf("%x-", sum[:8])}
+	return &waitingFolder{archive: archive, dir: filepath.Join(scratch, WaitingDir), prefix: fmt.Sprintf("%x-", sum[:8])}
 }
 
 // String returns the folder's path.
-func (f *WaitingFolder) String() string { return f.dir }
+func (f *waitingFolder) String() string { return f.dir }
 
 // unfinished is the target by which package partial names a file that is not complete.
-func (f *WaitingFolder) unfinished() string { return filepath.Join(f.dir, "segment") }
+func (f *waitingFolder) unfinished() string { return filepath.Join(f.dir, "segment") }
 
 // Create returns an empty file for the encrypted body of a segment.
-func (f *WaitingFolder) Create() (*WaitingFile, error) {
+func (f *waitingFolder) Create() (*waitingFile, error) {
 	if err := os.Mkdir(f.dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, err
 	}
@@ -65,31 +65,31 @@ func (f *WaitingFolder) Create() (*WaitingFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &WaitingFile{folder: f, file: file, path: file.Name()}, nil
+	return &waitingFile{folder: f, file: file, path: file.Name()}, nil
 }
 
-// WaitingFile is a segment on this machine. It outlives the process once it has its Envelope.
-type WaitingFile struct {
+// waitingFile is a segment on this machine. It outlives the process once it has its Envelope.
+type waitingFile struct {
 	// Envelope is nil until Keep has succeeded.
 	Envelope *segment.Envelope
 
-	folder *WaitingFolder
+	folder *waitingFolder
 	file   *os.File
 	path   string
 	synced bool
 }
 
 // Write appends to the body.
-func (f *WaitingFile) Write(p []byte) (int, error) { return f.file.Write(p) }
+func (f *waitingFile) Write(p []byte) (int, error) { return f.file.Write(p) }
 
 // ReadAt reads from the body.
-func (f *WaitingFile) ReadAt(p []byte, offset int64) (int, error) { return f.file.ReadAt(p, offset) }
+func (f *waitingFile) ReadAt(p []byte, offset int64) (int, error) { return f.file.ReadAt(p, offset) }
 
 // Body returns the body of a file that has its Envelope.
-func (f *WaitingFile) Body() io.Reader { return io.NewSectionReader(f.file, 0, f.Envelope.Body.Size) }
+func (f *waitingFile) Body() io.Reader { return io.NewSectionReader(f.file, 0, f.Envelope.Body.Size) }
 
 // Keep completes the file. It doesn't sync it: the disk may be etcd's, and most files are gone within a second.
-func (f *WaitingFile) Keep(e *segment.Envelope) error {
+func (f *waitingFile) Keep(e *segment.Envelope) error {
 	trailer, err := e.MarshalBinary()
 	if err != nil {
 		return err
@@ -106,7 +106,7 @@ func (f *WaitingFile) Keep(e *segment.Envelope) error {
 }
 
 // Sync makes a complete file survive a power cut.
-func (f *WaitingFile) Sync() error {
+func (f *waitingFile) Sync() error {
 	if f.synced || f.Envelope == nil {
 		return nil
 	}
@@ -115,7 +115,7 @@ func (f *WaitingFile) Sync() error {
 }
 
 // Leave closes the file. If it is complete, it stays for the next writer.
-func (f *WaitingFile) Leave() {
+func (f *waitingFile) Leave() {
 	if f.Envelope == nil {
 		f.Remove()
 		return
@@ -125,13 +125,13 @@ func (f *WaitingFile) Leave() {
 }
 
 // Remove closes and deletes the file.
-func (f *WaitingFile) Remove() {
+func (f *waitingFile) Remove() {
 	_ = os.Remove(f.path) // if it stays, the next writer finds that the store has it
 	_ = f.file.Close()
 }
 
 // readEnvelope reads the end of a complete file.
-func (f *WaitingFile) readEnvelope() (*segment.Envelope, error) {
+func (f *waitingFile) readEnvelope() (*segment.Envelope, error) {
 	end, err := f.file.Seek(-lengthSize, io.SeekEnd)
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ const keepOthers = 30 * 24 * time.Hour
 // their revisions. take must leave or remove the file. Claim deletes the others, and warns if changes are lost with them.
 //
 // It asks the store only if there are files. After an error of the store or of take, the remaining files stay.
-func (f *WaitingFolder) Claim(ctx context.Context, warn func(warning.Warning), take func(*WaitingFile) error) error {
+func (f *waitingFolder) Claim(ctx context.Context, warn func(warning.Warning), take func(*waitingFile) error) error {
 	if f == nil || checkPrivate(f.dir) != nil { // a writer reports that at its first file
 		return nil
 	}
@@ -42,7 +42,7 @@ func (f *WaitingFolder) Claim(ctx context.Context, warn func(warning.Warning), t
 	if len(timelines) == 0 { // its share may not be mounted
 		return nil
 	}
-	slices.SortFunc(files, func(a, b *WaitingFile) int {
+	slices.SortFunc(files, func(a, b *waitingFile) int {
 		return cmp.Or(strings.Compare(a.Envelope.Timeline, b.Envelope.Timeline), cmp.Compare(a.Envelope.Summary.First, b.Envelope.Summary.First))
 	})
 	for len(files) > 0 {
@@ -66,14 +66,14 @@ func (f *WaitingFolder) Claim(ctx context.Context, warn func(warning.Warning), t
 	return nil
 }
 
-func leaveAll(files []*WaitingFile) {
+func leaveAll(files []*waitingFile) {
 	for _, file := range files {
 		file.Leave()
 	}
 }
 
 // open locks the archive's files that no process has. It deletes damaged ones, and old ones of other archives.
-func (f *WaitingFolder) open(warn func(warning.Warning)) (files []*WaitingFile) {
+func (f *waitingFolder) open(warn func(warning.Warning)) (files []*waitingFile) {
 	entries, _ := os.ReadDir(f.dir) // the next call tries again
 	for _, entry := range entries {
 		own := strings.HasPrefix(entry.Name(), f.prefix)
@@ -108,7 +108,7 @@ func (f *WaitingFolder) open(warn func(warning.Warning)) (files []*WaitingFile) 
 }
 
 // lock returns nil if the file is gone, or another writer has it.
-func (f *WaitingFolder) lock(path string) *WaitingFile {
+func (f *waitingFolder) lock(path string) *waitingFile {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return nil
@@ -117,11 +117,11 @@ func (f *WaitingFolder) lock(path string) *WaitingFile {
 		_ = file.Close() // nothing was written
 		return nil
 	}
-	return &WaitingFile{folder: f, file: file, path: path, synced: true}
+	return &waitingFile{folder: f, file: file, path: path, synced: true}
 }
 
 // hand is Claim for the files of one timeline, which are sorted.
-func hand(files []*WaitingFile, c *store.Contents, warn func(warning.Warning), take func(*WaitingFile) error) error {
+func hand(files []*waitingFile, c *store.Contents, warn func(warning.Warning), take func(*waitingFile) error) error {
 	spans := c.Spans()
 	var lost error
 	if wentOnWithout(c, files) {
@@ -154,7 +154,7 @@ func hand(files []*WaitingFile, c *store.Contents, warn func(warning.Warning), t
 
 // wentOnWithout reports whether the timeline has some of the files' revisions, and these were captured after the last file.
 // etcd may have been restored in between. Two histories in one timeline would make it unreadable.
-func wentOnWithout(c *store.Contents, files []*WaitingFile) bool {
+func wentOnWithout(c *store.Contents, files []*waitingFile) bool {
 	first, last := files[0].Envelope.Summary, files[len(files)-1].Envelope.Summary
 	return slices.ContainsFunc(c.Segments, func(s store.Segment) bool {
 		return s.Last >= first.First && s.First <= last.Last && s.Time.After(last.LastTime)
@@ -162,7 +162,7 @@ func wentOnWithout(c *store.Contents, files []*WaitingFile) bool {
 }
 
 // check returns an error unless the file is whole, and continues what can be restored, or the files up to reached.
-func (f *WaitingFile) check(spans []store.Span, reached segment.Revision) error {
+func (f *waitingFile) check(spans []store.Span, reached segment.Revision) error {
 	first := f.Envelope.Summary.First
 	continues := func(s store.Span) bool { return s.First <= first && first <= s.Last+1 }
 	if first > reached+1 && !slices.ContainsFunc(spans, continues) {

@@ -59,7 +59,7 @@ func (d disk) lostManifest(notes []string) *NotFoundError {
 // talos returns an error if the disk is that of Talos, else nil. It has no shell, so this runs in a pod there.
 func (d disk) talos() *NotFoundError {
 	const dir = "/system/secrets/etcd/" // Talos pkg/machinery/constants, EtcdPKIPath
-	if release, _ := d.read("/etc/os-release"); UnitVariables(release)["ID"] != "talos" && !d.exists(dir) {
+	if release, _ := d.read("/etc/os-release"); unitVariables(release)["ID"] != "talos" && !d.exists(dir) {
 		return nil
 	}
 	return &NotFoundError{

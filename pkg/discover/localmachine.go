@@ -76,7 +76,7 @@ func (d disk) readMachine(node string) *machine {
 	programs := []string{"etcd", "k3s", "rke2", "k0s", "kubelet", "kube-apiserver"}
 	m := &machine{
 		disk: d, node: node,
-		units: UnitDisk{Host: node, At: d.at}.Services(programs...), processes: ListProcesses(d.at("/proc"), programs...),
+		units: unitDisk{Host: node, At: d.at}.Services(programs...), processes: ListProcesses(d.at("/proc"), programs...),
 	}
 	m.installs = slices.Concat(m.rancherInstalls(distro.K3s), m.rancherInstalls(distro.RKE2), m.k0sInstalls(), m.serviceInstalls())
 	slices.SortStableFunc(m.installs, func(a, b install) int {

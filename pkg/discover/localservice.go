@@ -42,11 +42,11 @@ func (m *machine) serviceInstalls() (all []install) {
 		env := map[string]string{}
 		if file == debianEnv { // its unit and its init script set these
 			env = map[string]string{"ETCD_NAME": m.node, "ETCD_DATA_DIR": debianData}
-			if len(UnitVariables(text)) == 0 && !m.exists(debianData) { // the file stays when the package is removed
+			if len(unitVariables(text)) == 0 && !m.exists(debianData) { // the file stays when the package is removed
 				continue
 			}
 		}
-		maps.Copy(env, UnitVariables(text))
+		maps.Copy(env, unitVariables(text))
 		add(Unit{Argv: []string{"etcd"}, Env: env, EnvFiles: []string{file}, Err: err})
 	}
 	for _, p := range m.processes {

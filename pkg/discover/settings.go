@@ -57,7 +57,7 @@ func readSettings(p process) Settings {
 // EnvSettings returns the settings in the text of an environment file, such as kubespray's /etc/etcd.env.
 func EnvSettings(text []byte) Settings {
 	settings := Settings{}
-	settings.addEnv(UnitVariables(text), FromEnv)
+	settings.addEnv(unitVariables(text), FromEnv)
 	return settings.orFile(nil)
 }
 

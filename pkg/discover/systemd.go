@@ -28,8 +28,8 @@ var folders = []string{
 	"/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system",
 }
 
-// UnitDisk is a machine's disk.
-type UnitDisk struct {
+// unitDisk is a machine's disk.
+type unitDisk struct {
 	Host string                   // the machine's name
 	At   func(name string) string // returns where this process finds a path of that machine
 }
@@ -48,7 +48,7 @@ type Unit struct {
 
 // Services returns the services whose name or unit file contains one of words, sorted by name. It leaves out those
 // that are masked or can't be parsed.
-func (d UnitDisk) Services(words ...string) (services []Unit) {
+func (d unitDisk) Services(words ...string) (services []Unit) {
 	files, enabled := d.units()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		text, err := d.read(files[name])
@@ -64,7 +64,7 @@ func (d UnitDisk) Services(words ...string) (services []Unit) {
 }
 
 // units returns the file of each service, and the names of those that a target wants.
-func (d UnitDisk) units() (files map[string]string, enabled map[string]bool) {
+func (d unitDisk) units() (files map[string]string, enabled map[string]bool) {
 	files, enabled = map[string]string{}, map[string]bool{}
 	for _, folder := range slices.Backward(folders) {
 		for _, name := range d.list(folder) {
@@ -99,7 +99,7 @@ func templateOf(name string) string {
 }
 
 // dropIns returns the drop-ins of a unit, in the order in which they apply.
-func (d UnitDisk) dropIns(name string) (files []string) {
+func (d unitDisk) dropIns(name string) (files []string) {
 	byName := map[string]string{}
 	for _, folder := range slices.Backward(folders) {
 		for _, dir := range []string{path.Join(folder, templateOf(name)+".d"), path.Join(folder, name+".d")} {
@@ -120,7 +120,7 @@ func (d UnitDisk) dropIns(name string) (files []string) {
 var comment = regexp.MustCompile(`(?m)^[ \t]*[#;].*\n?`)
 
 // service reads a unit and its drop-ins. An empty value clears what was set before.
-func (d UnitDisk) service(name, unitFile string) Unit {
+func (d unitDisk) service(name, unitFile string) Unit {
 	s := Unit{Name: name, Env: map[string]string{}, Dir: "/"}
 	values := map[string][]string{}
 	for _, file := range append([]string{unitFile}, d.dropIns(name)...) {
@@ -157,12 +157,12 @@ func (d UnitDisk) service(name, unitFile string) Unit {
 }
 
 // addFile adds the variables of an EnvironmentFile. They override those of Environment.
-func (d UnitDisk) addFile(s *Unit, file string) {
+func (d unitDisk) addFile(s *Unit, file string) {
 	file, optional := strings.CutPrefix(file, "-")
 	text, err := d.read(file)
 	switch {
 	case err == nil:
-		maps.Copy(s.Env, UnitVariables(text))
+		maps.Copy(s.Env, unitVariables(text))
 		s.EnvFiles = append(s.EnvFiles, file)
 	case !optional || !errors.Is(err, fs.ErrNotExist):
 		s.Err = cmp.Or(s.Err, err)
@@ -170,7 +170,7 @@ func (d UnitDisk) addFile(s *Unit, file string) {
 }
 
 // specifiers has those that occur in paths and names (systemd.unit(5), "Specifiers").
-func (d UnitDisk) specifiers(name string) *strings.Replacer {
+func (d unitDisk) specifiers(name string) *strings.Replacer {
 	stem := strings.TrimSuffix(name, ".service")
 	prefix, instance, _ := strings.Cut(stem, "@")
 	short, _, _ := strings.Cut(d.Host, ".")
@@ -179,7 +179,7 @@ func (d UnitDisk) specifiers(name string) *strings.Replacer {
 }
 
 // list returns the names in a folder, or none if it can't be read.
-func (d UnitDisk) list(folder string) (names []string) {
+func (d unitDisk) list(folder string) (names []string) {
 	entries, _ := os.ReadDir(d.At(folder))
 	for _, entry := range entries {
 		names = append(names, entry.Name())
@@ -188,7 +188,7 @@ func (d UnitDisk) list(folder string) (names []string) {
 }
 
 // read refuses pipes and devices. A masked unit is a link to /dev/null.
-func (d UnitDisk) read(name string) ([]byte, error) {
+func (d unitDisk) read(name string) ([]byte, error) {
 	name = d.At(name)
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", name)

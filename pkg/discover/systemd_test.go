@@ -43,7 +43,7 @@ func TestServices(t *testing.T) {
 		Name: "etcd@events.service", File: "/lib/systemd/system/etcd@.service", Dir: "/", Enabled: true,
 		Argv: []string{"/bin/etcd", "--name", "events"}, Env: map[string]string{},
 	}}
-	if diff := cmp.Diff(want, UnitDisk{Host: "a.example", At: at}.Services("etcd")); diff != "" {
+	if diff := cmp.Diff(want, unitDisk{Host: "a.example", At: at}.Services("etcd")); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
@@ -51,7 +51,7 @@ func TestServices(t *testing.T) {
 func TestVariables(t *testing.T) {
 	text := "# A=no\nA=1 \nB = \"x \\\n\\\"y\\\"\"\n;C=no\nC='a\\b'\nD=\nE=a,\\\nb\nF=\"\n--x\n\"\n"
 	want := map[string]string{"A": "1", "B": `x "y"`, "C": `a\b`, "D": "", "E": "a,b", "F": "\n--x\n"}
-	if diff := cmp.Diff(want, UnitVariables([]byte(text))); diff != "" {
+	if diff := cmp.Diff(want, unitVariables([]byte(text))); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

@@ -63,8 +63,8 @@ var systemdAssignment = regexp.MustCompile(`(?m)^[ \t]*(\w+)[ \t]*=[ \t]*("(?:[^
 
 var escapes = strings.NewReplacer("\\\n", "", `\"`, `"`, `\\`, `\`, `\$`, `$`)
 
-// UnitVariables returns the variables in the text of an environment file (systemd.exec(5), "EnvironmentFile=").
-func UnitVariables(text []byte) map[string]string {
+// unitVariables returns the variables in the text of an environment file (systemd.exec(5), "EnvironmentFile=").
+func unitVariables(text []byte) map[string]string {
 	env := map[string]string{}
 	for _, match := range systemdAssignment.FindAllStringSubmatch(string(text), -1) {
 		value := strings.TrimSpace(match[2])
@@ -83,7 +83,7 @@ func UnitVariables(text []byte) map[string]string {
 
 // WithVariable returns the text of an environment file in which a variable has a value that needs no quotes.
 func WithVariable(text, name, value string) string {
-	if _, set := UnitVariables([]byte(text))[name]; !set {
+	if _, set := unitVariables([]byte(text))[name]; !set {
 		return strings.TrimSuffix(text, "\n") + "\n" + name + "=" + value + "\n"
 	}
 	return systemdAssignment.ReplaceAllStringFunc(text, func(old string) string {

@@ -42,7 +42,7 @@ func Create(path string, overwrite bool) (*File, error) {
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	SweepPartial(path)
-	if file, err := UnnamedFor(path); err == nil {
+	if file, err := unnamedFor(path); err == nil {
 		WriteBack(file) // it ends when the file is closed
 		return &File{path: path, overwrite: overwrite, file: file}, nil
 	}

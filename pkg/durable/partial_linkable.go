@@ -5,9 +5,9 @@ import (
 	"os"
 )
 
-// UnnamedFor is [Unnamed] for a file that must become target. It first tries [LinkPartial] with an empty file, so that no finished
+// unnamedFor is [Unnamed] for a file that must become target. It first tries [LinkPartial] with an empty file, so that no finished
 // work is lost where that fails: without /proc, or on a file system without hard links.
-func UnnamedFor(target string) (*os.File, error) {
+func unnamedFor(target string) (*os.File, error) {
 	probe, err := Unnamed(PartialName(target))
 	if err != nil {
 		return nil, err

@@ -51,7 +51,7 @@ func (f *Facts) observed() *Observation {
 }
 
 func (c Check) run(facts *Facts, limits Limits) Result {
-	o := outcome{level: Unmeasured, site: SiteOf(facts.observed())}
+	o := outcome{level: Unmeasured, site: siteOf(facts.observed())}
 	c.judge(facts, limits, &o)
 	o.weighDoubts(facts, c.ID)
 	result := Result{

@@ -66,7 +66,7 @@ The fixes here are the general ones. A finding may print a more exact one, or th
 func documentCheck(b *strings.Builder, c Check) {
 	fmt.Fprintf(b, "\n### %s: %s\n\n<a id=\"%s\"></a>\n\n", c.ID, c.Title, strings.ToLower(c.ID))
 	fmt.Fprintf(b, "- Measured: %s.\n- Source: %s.\n- Fix: %s.\n", c.Measures, c.Source, c.Remedy.Mark(func(line string) string { return "`" + line + "`" }))
-	limits := LimitTable()
+	limits := limitTable()
 	for _, name := range c.Limits {
 		i := slices.IndexFunc(limits, func(l Limit) bool { return l.Name == name })
 		l := limits[i]

@@ -82,7 +82,7 @@ func TestEveryCheckHasItsCases(t *testing.T) {
 func TestCatalogue(t *testing.T) {
 	seen := map[string]bool{}
 	limits := map[string]bool{}
-	for _, l := range LimitTable() {
+	for _, l := range limitTable() {
 		if limits[l.Name] {
 			t.Errorf("two limits are called %s", l.Name)
 		}

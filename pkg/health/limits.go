@@ -11,22 +11,22 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
-// Unit is the unit of a limit.
-type Unit string
+// unit is the unit of a limit.
+type unit string
 
 // The units. Examples are "10ms", "100MiB", "75%" and "1000".
 const (
-	Duration Unit = "duration"
-	Bytes    Unit = "bytes"
-	Share    Unit = "share"
-	Count    Unit = "count"
+	Duration unit = "duration"
+	Bytes    unit = "bytes"
+	Share    unit = "share"
+	Count    unit = "count"
 )
 
 // Limit is a number above or below which a check reports a problem.
 type Limit struct {
 	Name   string  // for example "fsync-p99"
 	Value  float64 // seconds, bytes, a share of 1, or a count
-	Unit   Unit
+	Unit   unit
 	Check  string // ID of the check that uses it
 	Level  Level  // of the problem
 	Source string // where the number comes from; "ours" if upstream has none
@@ -38,7 +38,7 @@ type Limits map[string]float64
 // DefaultLimits returns the values in LimitTable.
 func DefaultLimits() Limits {
 	limits := Limits{}
-	for _, l := range LimitTable() {
+	for _, l := range limitTable() {
 		limits[l.Name] = l.Value
 	}
 	return limits
@@ -64,7 +64,7 @@ func (l Limits) With(setting string) (Limits, error) {
 	if !ok {
 		return nil, fmt.Errorf("%q is not NAME=VALUE", setting)
 	}
-	table := LimitTable()
+	table := limitTable()
 	i := slices.IndexFunc(table, func(limit Limit) bool { return limit.Name == name })
 	if i < 0 {
 		return nil, fmt.Errorf("there is no limit named %q; there are %s", name, strings.Join(slices.Sorted(maps.Keys(l)), ", "))
@@ -78,7 +78,7 @@ func (l Limits) With(setting string) (Limits, error) {
 	return changed, nil
 }
 
-func (u Unit) parse(text string) (float64, error) {
+func (u unit) parse(text string) (float64, error) {
 	var value float64
 	var err error
 	switch u {
@@ -106,7 +106,7 @@ func (u Unit) parse(text string) (float64, error) {
 }
 
 // Format formats value in the form that With accepts.
-func (u Unit) Format(value float64) string {
+func (u unit) Format(value float64) string {
 	switch u {
 	case Duration:
 		return time.Duration(value * float64(time.Second)).String()
@@ -128,7 +128,7 @@ func formatBytes(value float64) string {
 	return strconv.FormatFloat(value, 'f', -1, 64) + suffixes[i]
 }
 
-// LimitTable returns all limits, in the order of the categories.
-func LimitTable() []Limit {
+// limitTable returns all limits, in the order of the categories.
+func limitTable() []Limit {
 	return slices.Concat(shapeLimits(), raftLimits(), spaceLimits(), latencyLimits(), integrityLimits(), wiringLimits())
 }

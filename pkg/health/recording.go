@@ -27,8 +27,8 @@ const (
 	version = 1
 )
 
-// MaxRecordingSize is the size of the largest recording, in bytes.
-const MaxRecordingSize = 64 << 20
+// maxRecordingSize is the size of the largest recording, in bytes.
+const maxRecordingSize = 64 << 20
 
 // mostMembers bounds the work of the rules, some of which compare each member with all others.
 const mostMembers = 100
@@ -99,7 +99,7 @@ func MarshalRecording(r Recording, secrets ...string) ([]byte, error) {
 	if err := cmp.Or(e.err, json.Indent(&indented, e.out.Bytes(), "", " ")); err != nil {
 		return nil, err
 	}
-	if indented.Len() >= MaxRecordingSize {
+	if indented.Len() >= maxRecordingSize {
 		return nil, ErrLargeRecording
 	}
 	return append(indented.Bytes(), '\n'), nil
@@ -129,12 +129,12 @@ func ReadRecording(from io.Reader) (r Recording, skipped string, err error) {
 }
 
 func unpacked(from io.Reader) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(from, MaxRecordingSize+1))
+	text, err := io.ReadAll(io.LimitReader(from, maxRecordingSize+1))
 	if err == nil && bytes.HasPrefix(text, []byte("\x1f\x8b")) {
 		text, err = gunzip(text)
 	}
-	if len(text) > MaxRecordingSize {
-		return nil, fmt.Errorf("%w, which has at most %s", ErrLargeRecording, etcd.Size(MaxRecordingSize))
+	if len(text) > maxRecordingSize {
+		return nil, fmt.Errorf("%w, which has at most %s", ErrLargeRecording, etcd.Size(maxRecordingSize))
 	}
 	return text, err
 }
@@ -142,7 +142,7 @@ func unpacked(from io.Reader) ([]byte, error) {
 func gunzip(packed []byte) (text []byte, err error) {
 	from, err := gzip.NewReader(bytes.NewReader(packed))
 	if err == nil {
-		text, err = io.ReadAll(io.LimitReader(from, MaxRecordingSize+1))
+		text, err = io.ReadAll(io.LimitReader(from, maxRecordingSize+1))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w or cut short: %w", ErrDamagedRecording, err)

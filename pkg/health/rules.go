@@ -108,7 +108,7 @@ func evaluate(f facts, rules []rule) Findings {
 
 // find runs rules, and words their fixes.
 func (f facts) find(rules []rule) (all Findings) {
-	site := SiteOf(f.Observation)
+	site := siteOf(f.Observation)
 	for _, r := range rules {
 		for _, found := range r.check(f) {
 			found.rule = r
@@ -131,7 +131,7 @@ func (f facts) reconcile(all Findings) Findings {
 	for i := range all {
 		all[i].avoid(all)
 	}
-	all.shareFixes(SiteOf(f.Observation))
+	all.shareFixes(siteOf(f.Observation))
 	return all
 }
 

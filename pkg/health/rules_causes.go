@@ -137,7 +137,7 @@ func (f facts) explained() []Finding {
 // pastObstacles puts the repair of this node before new data that would not be enough. Without SSH, recover would refuse only
 // after another node has stopped its control plane, and a new member would never start.
 func (f facts) pastObstacles(found Finding) Finding {
-	if f.Node == nil || !replacesData(found.action.Text(SiteOf(f.Observation))) {
+	if f.Node == nil || !replacesData(found.action.Text(siteOf(f.Observation))) {
 		return found
 	}
 	found.needsData = true

@@ -54,7 +54,7 @@ func TestRecoverIsAdvisedOnlyWhereItWorks(t *testing.T) {
 		f.Kubeadm, f.System = false, distro.System{ID: id}
 		f.stop(0, 1)
 		for _, action := range []advice.Action{f.orReplace(f.Members[0]), f.fixForLostData(f.Members[0])} {
-			if fix := action.Text(SiteOf(f.Observation)); strings.Contains(fix.String(), "kubectl etcd recover") != f.System.Recovers() {
+			if fix := action.Text(siteOf(f.Observation)); strings.Contains(fix.String(), "kubectl etcd recover") != f.System.Recovers() {
 				t.Errorf("%s: %s", id, fix)
 			}
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// SiteOf returns where the fixes for an observation are carried out.
-func SiteOf(o *Observation) advice.Site {
+// siteOf returns where the fixes for an observation are carried out.
+func siteOf(o *Observation) advice.Site {
 	s := advice.Site{System: o.System, Main: o.Kubeadm, Managed: o.Managed, PeerPort: facts{o}.peerPort()}
 	switch {
 	case o.Node != nil:
@@ -40,10 +40,10 @@ func (f facts) peerPort() string {
 }
 
 // TuneFlags returns the flags with which tune reaches the nodes of a full etcd, or nil if it can't.
-func TuneFlags(o *Observation) []string { return SiteOf(o).TuneFlags() }
+func TuneFlags(o *Observation) []string { return siteOf(o).TuneFlags() }
 
 // onNodes reports whether the members run on nodes where status --on-node works.
-func (f facts) onNodes() bool { return SiteOf(f.Observation).OnNodes() }
+func (f facts) onNodes() bool { return siteOf(f.Observation).OnNodes() }
 
 // machineOf is nodeOf, but also for a member that is not named after its machine.
 func (f facts) machineOf(m etcd.MemberView) string { return advice.Site{System: f.System}.Machine(m) }

@@ -59,14 +59,14 @@ func (f facts) certificateEnds() (cause, bool) {
 
 func (f facts) largeQuota() (cause, bool) {
 	fix := advice.LowerQuota()
-	if slices.ContainsFunc(f.Members, NeedsLargeQuota) {
+	if slices.ContainsFunc(f.Members, needsLargeQuota) {
 		fix = advice.Shrink()
 	}
 	return cause{fix: fix}, f.Verdict.Topic == etcd.TopicLargeQuota
 }
 
-// NeedsLargeQuota reports whether a member's database needs more than the quota that etcd is made for.
-func NeedsLargeQuota(m etcd.MemberView) bool {
+// needsLargeQuota reports whether a member's database needs more than the quota that etcd is made for.
+func needsLargeQuota(m etcd.MemberView) bool {
 	return m.Status != nil && etcd.QuotaFor(m.Status.DBSize) > etcd.LargestQuota
 }
 

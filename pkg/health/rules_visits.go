@@ -74,7 +74,7 @@ func (v view) learnQuorum(widest *Observation) {
 	switch {
 	case v.Node == nil && v.hasQuorum() && v.Verdict.Level != etcd.LevelCritical: // it has an API server, and no member
 		v.Verdict.Level, v.Verdict.State, v.Verdict.Summary, v.Verdict.Topic = etcd.LevelCritical, etcd.AtRisk, unusable, etcd.TopicOther
-		v.Verdict.Fix = advice.ReachFromAPIServer().Text(SiteOf(v.Observation))
+		v.Verdict.Fix = advice.ReachFromAPIServer().Text(siteOf(v.Observation))
 	case v.Verdict.Level == etcd.LevelOK:
 		v.Verdict.Level, v.Verdict.State, v.Verdict.Summary = etcd.LevelWarning, etcd.Degraded, unusable
 	}
@@ -190,7 +190,7 @@ func strangers(views []view) Findings {
 				continue
 			}
 			found := Finding{State: etcd.AtRisk, Level: etcd.LevelCritical, Text: a.node + " and " + b.node + " are in separate clusters", rule: rule{id: split}}
-			found.offer(advice.NameOneCluster().Ways(SiteOf(a.Observation)))
+			found.offer(advice.NameOneCluster().Ways(siteOf(a.Observation)))
 			return Findings{found}
 		}
 	}

@@ -308,7 +308,7 @@ func judgeQuota(f *Facts, limits Limits, o *outcome) {
 			o.fixSummary("give the node of %s more than %s of memory", m.Name(), etcd.Size(m.Value))
 		}
 	}
-	if o.remedy.IsZero() && slices.ContainsFunc(f.Members, func(m Member) bool { return NeedsLargeQuota(m.View) }) {
+	if o.remedy.IsZero() && slices.ContainsFunc(f.Members, func(m Member) bool { return needsLargeQuota(m.View) }) {
 		o.advise(advice.Shrink())
 	}
 	if slices.ContainsFunc(quotas, func(m reading[int64]) bool { return m.Pod != nil && m.Pod.NodeMemory > 0 }) {

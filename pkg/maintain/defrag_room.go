@@ -37,10 +37,10 @@ func (p *planner) checkRoom() {
 		return
 	}
 	if contents.HasHistory && !tooLarge(overview.Members[at], contents.Stored) {
-		p.refuse(compactToo, "etcd would stay full: %s", DescribeFullness(FullOfHistory, contents))
+		p.refuse(compactToo, "etcd would stay full: %s", describeFullness(FullOfHistory, contents))
 		return
 	}
-	p.refuse(liveData, "etcd would stay full: %s", DescribeFullness(FullOfLiveData, contents))
+	p.refuse(liveData, "etcd would stay full: %s", describeFullness(FullOfLiveData, contents))
 }
 
 // compact adds a first step that deletes the history. No Lease is renewed in a full etcd, so no time could name the

@@ -70,7 +70,7 @@ func TestToolEtcdctlChangesMembers(t *testing.T) {
 	}
 	overview := look(t, m)
 	learner, _ := find(overview, added.Added.ID)
-	if removed, err := ChangeMembers(t.Context(), m, PlanRemove(overview, learner), run); err != nil || removed.After.Learners != 0 {
+	if removed, err := ChangeMembers(t.Context(), m, planRemove(overview, learner), run); err != nil || removed.After.Learners != 0 {
 		t.Fatalf("got %+v, %v", removed, err)
 	}
 }

@@ -83,20 +83,20 @@ func MayBeLive(m etcd.MemberView, contents *Contents) bool {
 	return m.Status != nil && m.Quota == 0 && contents != nil && float64(contents.Stored) > mostlyLive*float64(m.Status.DBSize)
 }
 
-// ExplainFullness returns [DescribeFullness] and [FixFullness] for a cause. If live data takes most of the quota, it names that, even though a
+// ExplainFullness returns [describeFullness] and [FixFullness] for a cause. If live data takes most of the quota, it names that, even though a
 // defragmentation would end the alarm.
 func ExplainFullness(cause Fullness, o etcd.Overview, contents *Contents, nodes ...string) (string, advice.Action) {
 	crowded := func(m etcd.MemberView) bool {
 		return m.Quota > 0 && float64(contents.Stored) > mostlyLive*float64(m.Quota)
 	}
 	if cause != FullOfHistory && cause != FullOfFreePages || contents == nil || !slices.ContainsFunc(o.Members, crowded) {
-		return DescribeFullness(cause, contents), actionFor(cause, o, nodes)
+		return describeFullness(cause, contents), actionFor(cause, o, nodes)
 	}
-	return DescribeFullness(FullOfLiveData, contents), raiseQuota(o, nodes).Or(advice.MakeLittleRoom(cause == FullOfHistory))
+	return describeFullness(FullOfLiveData, contents), raiseQuota(o, nodes).Or(advice.MakeLittleRoom(cause == FullOfHistory))
 }
 
-// DescribeFullness returns the cause as the end of a sentence, or "" if it is not known.
-func DescribeFullness(cause Fullness, contents *Contents) string {
+// describeFullness returns the cause as the end of a sentence, or "" if it is not known.
+func describeFullness(cause Fullness, contents *Contents) string {
 	switch cause {
 	case FullByAlarm:
 		return "there is room again, and only the alarm is left"

@@ -81,7 +81,7 @@ func TestLockKeepsTheMembers(t *testing.T) {
 	if err := l.Hold(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	plan := PlanRemove(look(t, m), found(t, look(t, m), "b"))
+	plan := planRemove(look(t, m), found(t, look(t, m), "b"))
 	report, err := ChangeMembers(t.Context(), m, plan, MemberRun{Timeout: patience})
 	l.Release(t.Context())
 	if !errors.Is(err, ErrUnready) || len(report.Done) > 0 {
@@ -94,7 +94,7 @@ func TestLockKeepsTheMembers(t *testing.T) {
 func TestChangeKeepsOthersAway(t *testing.T) {
 	t.Parallel()
 	m := membersOf(etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader}))
-	plan := PlanMove(look(t, m), nil)
+	plan := planMove(look(t, m), nil)
 	var second error
 	_, err := ChangeMembers(t.Context(), m, plan, MemberRun{Timeout: patience, OnEvent: func(e MemberEvent) {
 		if !e.Done {

@@ -18,7 +18,7 @@ func TestAdviceForAMemberThatIsStuck(t *testing.T) {
 		"remove it: kubectl etcd member remove d":       PlanDefrag(learner, DefragOptions{}).Refusals,
 		"remove it first: kubectl etcd member remove d": PlanAdd(learner.Overview, NewMember{Name: "e", PeerURLs: []string{"http://e:2380"}}).Refusals,
 		"its peer certificate":                          PlanReplace(cutOff.Overview, cutOff.Overview.Members[2], ReplaceOptions{}).Refusals,
-		"--endpoints: http://a:2379":                    PlanMove(unasked.Overview, nil).Refusals,
+		"--endpoints: http://a:2379":                    planMove(unasked.Overview, nil).Refusals,
 	} {
 		var advice []string
 		for _, r := range refusals {
@@ -37,7 +37,7 @@ func TestWithoutAQuorumNoAdviceChangesMembers(t *testing.T) {
 	lost.Verdict = etcd.Verdict{Voters: 3, Quorum: 2, HasQuorum: new(false)}
 	for _, view := range lost.Members {
 		with := NewMember{Name: view.Name, PeerURLs: []string{"http://" + view.Name + ":2380"}}
-		for _, plan := range []MemberPlan{PlanAdd(lost, with), PlanRemove(lost, view), PlanReplace(lost, view, ReplaceOptions{With: with})} {
+		for _, plan := range []MemberPlan{PlanAdd(lost, with), planRemove(lost, view), PlanReplace(lost, view, ReplaceOptions{With: with})} {
 			if len(plan.Refusals) != 1 || !strings.HasPrefix(plan.Refusals[0].Reason, "quorum is lost") {
 				t.Errorf("%s: %v", view.Name, plan.Refusals)
 			}

@@ -86,9 +86,9 @@ func PlanChange(ctx context.Context, change Change, facts MemberFacts) (ChangePl
 	case ActionPromote:
 		p.MemberPlan = PlanPromote(overview, p.Old)
 	case ActionRemove:
-		p.MemberPlan = PlanRemove(overview, p.Old)
+		p.MemberPlan = planRemove(overview, p.Old)
 	case ActionMove:
-		p.MemberPlan = PlanMove(overview, named)
+		p.MemberPlan = planMove(overview, named)
 	default:
 		p.planReplace(ctx, change, facts)
 	}

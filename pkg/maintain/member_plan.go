@@ -126,8 +126,8 @@ func PlanPromote(overview etcd.Overview, view etcd.MemberView) MemberPlan {
 	return p.done()
 }
 
-// PlanRemove plans to remove a member, after moving the leadership away from it.
-func PlanRemove(overview etcd.Overview, view etcd.MemberView) MemberPlan {
+// planRemove plans to remove a member, after moving the leadership away from it.
+func planRemove(overview etcd.Overview, view etcd.MemberView) MemberPlan {
 	p := newMemberPlanner(overview)
 	p.steady()
 	p.remove(view)
@@ -135,8 +135,8 @@ func PlanRemove(overview etcd.Overview, view etcd.MemberView) MemberPlan {
 	return p.done()
 }
 
-// PlanMove plans to move the leadership to a member, or to the best one if to is nil.
-func PlanMove(overview etcd.Overview, to *etcd.MemberView) MemberPlan {
+// planMove plans to move the leadership to a member, or to the best one if to is nil.
+func planMove(overview etcd.Overview, to *etcd.MemberView) MemberPlan {
 	p := newMemberPlanner(overview)
 	p.steady()
 	switch {

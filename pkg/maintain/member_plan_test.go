@@ -74,7 +74,7 @@ func TestMemberPlans(t *testing.T) {
 		return of(func(o etcd.Overview, view etcd.MemberView) MemberPlan { return PlanReplace(o, view, options) }, text)
 	}
 	move := func(text string) func(etcd.Overview) MemberPlan {
-		return of(func(o etcd.Overview, view etcd.MemberView) MemberPlan { return PlanMove(o, &view) }, text)
+		return of(func(o etcd.Overview, view etcd.MemberView) MemberPlan { return planMove(o, &view) }, text)
 	}
 	d := NewMember{Name: "d", PeerURLs: []string{peerOf(3)}}
 	again := NewMember{Name: "c", PeerURLs: []string{peerOf(2)}}
@@ -130,28 +130,28 @@ func TestMemberPlans(t *testing.T) {
 		{name: "a voter is one", plan: of(PlanPromote, "b"), refuses: "b is a voter already"},
 		{name: "a vote too many", n: 6, change: func(o *etcd.Overview) { learns(o); fell(o, 3, 4) }, plan: of(PlanPromote, "f"), steps: "promote learner f to a voter"},
 
-		{name: "a follower", plan: of(PlanRemove, "node-b"), steps: "remove b (2)", after: "2 voters, quorum 2, 2 healthy: can lose 0", warns: "2 voters are no safer than 1"},
-		{name: "the leader", plan: of(PlanRemove, "etcd-node-a"), steps: "move the leadership from a to b; remove a (1)"},
-		{name: "the dead one", change: func(o *etcd.Overview) { fell(o, 2) }, plan: of(PlanRemove, "3"), steps: "remove c (3)", after: "2 voters, quorum 2, 2 healthy: can lose 0", warns: "can join again, its data directory must be emptied"},
-		{name: "one of the living", change: func(o *etcd.Overview) { fell(o, 2) }, plan: of(PlanRemove, "b"), refuses: "without b there would be no quorum: 2 voters, quorum 2, 1 healthy: 1 too few"},
-		{name: "a learner leaves", n: 4, change: func(o *etcd.Overview) { learns(o); fell(o, 2) }, plan: of(PlanRemove, "d"), steps: "remove d (4)", after: "3 voters, quorum 2, 2 healthy: can lose 0"},
-		{name: "the last", n: 1, plan: of(PlanRemove, "a"), refuses: "a is the only member"},
+		{name: "a follower", plan: of(planRemove, "node-b"), steps: "remove b (2)", after: "2 voters, quorum 2, 2 healthy: can lose 0", warns: "2 voters are no safer than 1"},
+		{name: "the leader", plan: of(planRemove, "etcd-node-a"), steps: "move the leadership from a to b; remove a (1)"},
+		{name: "the dead one", change: func(o *etcd.Overview) { fell(o, 2) }, plan: of(planRemove, "3"), steps: "remove c (3)", after: "2 voters, quorum 2, 2 healthy: can lose 0", warns: "can join again, its data directory must be emptied"},
+		{name: "one of the living", change: func(o *etcd.Overview) { fell(o, 2) }, plan: of(planRemove, "b"), refuses: "without b there would be no quorum: 2 voters, quorum 2, 1 healthy: 1 too few"},
+		{name: "a learner leaves", n: 4, change: func(o *etcd.Overview) { learns(o); fell(o, 2) }, plan: of(planRemove, "d"), steps: "remove d (4)", after: "3 voters, quorum 2, 2 healthy: can lose 0"},
+		{name: "the last", n: 1, plan: of(planRemove, "a"), refuses: "a is the only member"},
 		{name: "the last one is replaced", n: 1, plan: replace("a", ReplaceOptions{}), refuses: "no other has the data"},
-		{name: "down to one", n: 2, plan: of(PlanRemove, "b"), steps: "remove b (2)", warns: "a single voter tolerates no failure"},
+		{name: "down to one", n: 2, plan: of(planRemove, "b"), steps: "remove b (2)", warns: "a single voter tolerates no failure"},
 
 		{name: "to b", plan: move("b"), steps: "move the leadership from a to b"},
 		{name: "to whom it is", plan: move("a")},
-		{name: "to the fittest", change: func(o *etcd.Overview) { o.Members[1].Lag = new(uint64(7)) }, plan: func(o etcd.Overview) MemberPlan { return PlanMove(o, nil) }, steps: "move the leadership from a to c"},
+		{name: "to the fittest", change: func(o *etcd.Overview) { o.Members[1].Lag = new(uint64(7)) }, plan: func(o etcd.Overview) MemberPlan { return planMove(o, nil) }, steps: "move the leadership from a to c"},
 		{name: "to a learner", n: 4, change: learns, plan: move("d"), refuses: "d can't lead"},
 		{name: "to one that lags", change: func(o *etcd.Overview) { o.Members[1].Lag = new(uint64(maxGap)) }, plan: move("b"), refuses: "b can't lead"},
-		{name: "from a leader that is not reached", change: func(o *etcd.Overview) { fell(o, 0) }, plan: func(o etcd.Overview) MemberPlan { return PlanMove(o, nil) }, refuses: "there is no clear leader"},
+		{name: "from a leader that is not reached", change: func(o *etcd.Overview) { fell(o, 0) }, plan: func(o etcd.Overview) MemberPlan { return planMove(o, nil) }, refuses: "there is no clear leader"},
 		{name: "to b, from a leader that is not reached", change: func(o *etcd.Overview) { fell(o, 0) }, plan: move("b"), refuses: "there is no clear leader"},
 		{name: "from nobody known", change: func(o *etcd.Overview) {
 			for i := range o.Members {
 				o.Members[i].Member = nil
 			}
-		}, plan: func(o etcd.Overview) MemberPlan { return PlanMove(o, nil) }, refuses: "the member list is unknown"},
-		{name: "to nobody", n: 1, plan: func(o etcd.Overview) MemberPlan { return PlanMove(o, nil) }, refuses: "no healthy voter can take over"},
+		}, plan: func(o etcd.Overview) MemberPlan { return planMove(o, nil) }, refuses: "the member list is unknown"},
+		{name: "to nobody", n: 1, plan: func(o etcd.Overview) MemberPlan { return planMove(o, nil) }, refuses: "no healthy voter can take over"},
 
 		{name: "the lost one, by itself", change: func(o *etcd.Overview) { fell(o, 2) }, plan: replace("c", ReplaceOptions{With: again}),
 			steps: "remove c (3); add c as a learner, at https://10.0.0.3:2380", after: "2 voters, quorum 2, 2 healthy: can lose 0, and 1 learner"},
@@ -168,7 +168,7 @@ func TestMemberPlans(t *testing.T) {
 		{name: "one of two lost ones, with old servers", n: 5, change: func(o *etcd.Overview) { fell(o, 2, 3); o.Members[0].Status.Version = "3.6.10" }, plan: replace("c", ReplaceOptions{With: again}),
 			refuses: "takes no new member while any voter is down"},
 
-		{name: "quorum lost", change: func(o *etcd.Overview) { fell(o, 1, 2); o.Verdict.HasQuorum = new(false) }, plan: of(PlanRemove, "c"), refuses: "quorum is lost", instead: "kubectl etcd recover --ssh root@10.0.0.1,"},
+		{name: "quorum lost", change: func(o *etcd.Overview) { fell(o, 1, 2); o.Verdict.HasQuorum = new(false) }, plan: of(planRemove, "c"), refuses: "quorum is lost", instead: "kubectl etcd recover --ssh root@10.0.0.1,"},
 		{name: "quorum not seen", change: func(o *etcd.Overview) { o.Verdict.HasQuorum = nil }, plan: add(d), refuses: "it is unknown whether there is quorum"},
 		{name: "two lists", change: func(o *etcd.Overview) { o.Disagree = true }, plan: add(d), refuses: "disagree"},
 		{name: "the leader is not reached", change: func(o *etcd.Overview) { fell(o, 0) }, plan: add(d), refuses: "there is no clear leader"},

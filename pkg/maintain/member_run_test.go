@@ -89,7 +89,7 @@ func TestMembersComeAndGo(t *testing.T) {
 	}
 
 	leader := c.Members[c.Leader()]
-	remove := PlanRemove(look(t, m), found(t, look(t, m), leader.Name))
+	remove := planRemove(look(t, m), found(t, look(t, m), leader.Name))
 	if len(remove.Steps) != 2 || remove.Steps[0].Action != ActionMove {
 		t.Fatalf("plan: %s", script(remove))
 	}
@@ -154,11 +154,11 @@ func TestMoveLeadership(t *testing.T) {
 	to := c.Members[c.Follower()]
 	overview := look(t, m)
 	view := found(t, overview, to.Name)
-	must(t, m, PlanMove(overview, &view), 0)
+	must(t, m, planMove(overview, &view), 0)
 	if leader := c.Members[c.Leader()]; leader != to {
 		t.Errorf("%s leads, want %s", leader.Name, to.Name)
 	}
-	must(t, m, PlanMove(look(t, m), nil), 0)
+	must(t, m, planMove(look(t, m), nil), 0)
 	if leader := c.Members[c.Leader()]; leader == to {
 		t.Errorf("%s leads still", leader.Name)
 	}
@@ -171,7 +171,7 @@ func TestSuccessorDiedMeanwhile(t *testing.T) {
 	m := membersOf(c)
 	to := c.Members[c.Follower()]
 	view := found(t, look(t, m), to.Name)
-	plan := PlanMove(look(t, m), &view)
+	plan := planMove(look(t, m), &view)
 	to.Stop()
 	report, err := ChangeMembers(t.Context(), m, plan, MemberRun{Timeout: patience})
 	if !errors.Is(err, ErrUnready) || len(report.Done) != 0 || !strings.Contains(err.Error(), "is no longer a healthy voter") {
@@ -196,7 +196,7 @@ func TestMembersChangedMeanwhile(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := etcdtest.Start(t, 3, etcdtest.Options{Plain: true, Configure: steady.Leader})
 			m := membersOf(c)
-			plan := PlanRemove(look(t, m), found(t, look(t, m), "b"))
+			plan := planRemove(look(t, m), found(t, look(t, m), "b"))
 			meanwhile(c, m)
 			c.Leader()
 			report, err := ChangeMembers(t.Context(), m, plan, MemberRun{Timeout: patience})
@@ -238,7 +238,7 @@ func TestMemberCallsWithoutAnAnswer(t *testing.T) {
 	if err != nil || report.Added == nil || len(report.List) != 4 {
 		t.Fatalf("added: %+v, %v", report, err)
 	}
-	report, err = ChangeMembers(t.Context(), m, PlanRemove(look(t, m), found(t, look(t, m), report.Added.ID.String())), run)
+	report, err = ChangeMembers(t.Context(), m, planRemove(look(t, m), found(t, look(t, m), report.Added.ID.String())), run)
 	if err != nil || len(report.List) != 3 {
 		t.Fatalf("removed: %+v, %v", report, err)
 	}

@@ -59,7 +59,7 @@ type answer[A any] struct {
 	Body    A
 }
 
-// Ask sends a request, and waits at most limit for the answer. The error is a [RemoteError] if the node has answered
+// Ask sends a request, and waits at most limit for the answer. The error is a [remoteError] if the node has answered
 // with one, or has another build. After any other error it is not known whether the node has acted.
 func (c Call[Q, A]) Ask(ctx context.Context, to Callee, limit time.Duration, q Q) (A, error) {
 	late := lateError{limit}
@@ -150,7 +150,7 @@ func (c Call[Q, A]) readAnswers(output io.Reader, got func(A) (last bool)) error
 }
 
 func otherBuild() error {
-	return &RemoteError{fmt.Sprintf("%v: the one that it was given is of another version", ErrBuild), []error{ErrBuild}}
+	return &remoteError{fmt.Sprintf("%v: the one that it was given is of another version", ErrBuild), []error{ErrBuild}}
 }
 
 // Serve answers one request, on a node. An error of do is the answer. Serve fails only if the caller can't be understood

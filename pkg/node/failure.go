@@ -51,9 +51,9 @@ func (s Sentinels) Pack(err error) Failure {
 	return f
 }
 
-// Unpack returns the [RemoteError] that f stands for. It skips codes that it doesn't know.
+// Unpack returns the [remoteError] that f stands for. It skips codes that it doesn't know.
 func (s Sentinels) Unpack(f Failure) error {
-	e := &RemoteError{text: f.Error}
+	e := &remoteError{text: f.Error}
 	if f.ByHand != nil {
 		e.causes = append(e.causes, &ByHandError{System: *f.ByHand, Err: errors.New(f.Error)})
 	}
@@ -71,14 +71,14 @@ func (s Sentinels) Unpack(f Failure) error {
 	return e
 }
 
-// RemoteError is an error with which a node has answered. It has the node's words, and wraps what the caller recognizes.
-type RemoteError struct {
+// remoteError is an error with which a node has answered. It has the node's words, and wraps what the caller recognizes.
+type remoteError struct {
 	text   string
 	causes []error
 }
 
-func (e *RemoteError) Error() string   { return e.text }
-func (e *RemoteError) Unwrap() []error { return e.causes }
+func (e *remoteError) Error() string   { return e.text }
+func (e *remoteError) Unwrap() []error { return e.causes }
 
 // Answered reports whether an error is a node's answer. It is then of no use to connect again.
-func Answered(err error) bool { return errors.As(err, new(*RemoteError)) }
+func Answered(err error) bool { return errors.As(err, new(*remoteError)) }

@@ -13,10 +13,10 @@ import (
 // This part of the package hides the values of Secrets in what is shown, wherever a tool may have copied them.
 
 const (
-	// Concealed stands for a value.
-	Concealed = "(not shown)"
-	// ConcealedOther stands for an earlier value that differs from the later one.
-	ConcealedOther = "(another value, not shown)"
+	// concealed stands for a value.
+	concealed = "(not shown)"
+	// concealedOther stands for an earlier value that differs from the later one.
+	concealedOther = "(another value, not shown)"
 )
 
 // shortest is the length from which a value is looked for inside other texts. Shorter ones occur there by chance.
@@ -43,14 +43,14 @@ func ConcealPair(earlier, later map[string]any) (shownEarlier, shownLater map[st
 			if !hides(value) {
 				continue
 			}
-			was[name] = Concealed
+			was[name] = concealed
 			if now, both := is[name]; both && !reflect.DeepEqual(value, now) {
-				was[name] = ConcealedOther
+				was[name] = concealedOther
 			}
 		}
 		for name, value := range is {
 			if hides(value) {
-				is[name] = Concealed
+				is[name] = concealed
 			}
 		}
 	}
@@ -62,7 +62,7 @@ func ConcealText(message string, objects ...map[string]any) string {
 	var pairs []string
 	for _, value := range valuesOf(objects...) {
 		if len(value) >= shortest {
-			pairs = append(pairs, value, Concealed)
+			pairs = append(pairs, value, concealed)
 		}
 	}
 	return strings.NewReplacer(pairs...).Replace(message)

@@ -23,20 +23,20 @@ func TestPair(t *testing.T) {
 	earlier, later := object("Secret", "hunter2"), object("Secret", "correcthorse")
 	want := func(changed, chart string) map[string]any {
 		return map[string]any{
-			"kind": "Secret", "data": map[string]any{"password": changed, "same": Concealed}, "stringData": map[string]any{"password": changed},
+			"kind": "Secret", "data": map[string]any{"password": changed, "same": concealed}, "stringData": map[string]any{"password": changed},
 			"metadata": map[string]any{
-				"annotations": map[string]any{"example.com/original": changed, "same": Concealed},
+				"annotations": map[string]any{"example.com/original": changed, "same": concealed},
 				"labels":      map[string]any{"copy": changed, "encoded": changed, "chart": chart},
 			},
 		}
 	}
-	if was, is := ConcealPair(earlier, later); !reflect.DeepEqual(was, want(ConcealedOther, "db-7")) || !reflect.DeepEqual(is, want(Concealed, "db-12")) {
+	if was, is := ConcealPair(earlier, later); !reflect.DeepEqual(was, want(concealedOther, "db-7")) || !reflect.DeepEqual(is, want(concealed, "db-12")) {
 		t.Errorf("got\n%v\n%v", was, is)
 	}
 	if !reflect.DeepEqual(earlier, object("Secret", "hunter2")) {
 		t.Errorf("the argument was changed: %v", earlier)
 	}
-	if was, is := ConcealPair(nil, later); was != nil || !reflect.DeepEqual(is, want(Concealed, "db-12")) {
+	if was, is := ConcealPair(nil, later); was != nil || !reflect.DeepEqual(is, want(concealed, "db-12")) {
 		t.Errorf("without an earlier state: %v, %v", was, is)
 	}
 	if was, _ := ConcealPair(object("ConfigMap", "a"), object("ConfigMap", "b")); !reflect.DeepEqual(was, object("ConfigMap", "a")) {

@@ -165,8 +165,8 @@ func Compare(before, after map[string]any) []Field {
 		return slices.ContainsFunc(unimportant, func(path string) bool { return strings.HasPrefix(f.Path, path) })
 	})
 	for i, f := range fields {
-		if f.Old == ConcealedOther { // it is listed, so it differs
-			fields[i].Old = Concealed
+		if f.Old == concealedOther { // it is listed, so it differs
+			fields[i].Old = concealed
 		}
 	}
 	slices.SortFunc(fields, func(a, b Field) int { return cmp.Compare(a.Path, b.Path) })

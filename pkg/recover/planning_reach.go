@@ -49,7 +49,7 @@ func Reach(ctx context.Context, a Access) ([]*Remote, error) {
 	}
 	err := errors.Join(failed...)
 	none, startsAnew := len(nodes) == 0, !a.OnlyLooks && UnderWay(nodes) == nil
-	unfit := Refuses(err) || node.CannotRun(err)
+	unfit := refuses(err) || node.CannotRun(err)
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
@@ -64,8 +64,8 @@ func Reach(ctx context.Context, a Access) ([]*Remote, error) {
 	return nodes, nil
 }
 
-// Refuses reports whether a node has answered, but can't take part.
-func Refuses(err error) bool {
+// refuses reports whether a node has answered, but can't take part.
+func refuses(err error) bool {
 	return errors.Is(err, ErrRefused) || errors.Is(err, nodecheck.ErrUnsupported) || errors.As(err, new(*node.ByHandError))
 }
 

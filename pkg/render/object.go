@@ -7,9 +7,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// APIVersion is the apiVersion of all structured output. We may add fields within one version, but
+// apiVersion is the apiVersion of all structured output. We may add fields within one version, but
 // never rename or remove one.
-const APIVersion = "kubectl-etcd.dev/v1"
+const apiVersion = "kubectl-etcd.dev/v1"
 
 // Object is one result. It is printed with apiVersion, kind and metadata, and with Value's JSON fields
 // at the same level.
@@ -66,7 +66,7 @@ func (o Object) unstructured() (*unstructured.Unstructured, error) {
 			return nil, fmt.Errorf("convert %s: %w", o.Kind, err)
 		}
 	}
-	fields["apiVersion"] = APIVersion
+	fields["apiVersion"] = apiVersion
 	fields["kind"] = o.Kind
 	fields["metadata"] = map[string]any{"name": o.Name}
 	return &unstructured.Unstructured{Object: fields}, nil
@@ -74,7 +74,7 @@ func (o Object) unstructured() (*unstructured.Unstructured, error) {
 
 func (l List) structured() (runtime.Unstructured, error) {
 	list := &unstructured.UnstructuredList{Object: map[string]any{
-		"apiVersion": APIVersion, "kind": l.Kind, "metadata": map[string]any{},
+		"apiVersion": apiVersion, "kind": l.Kind, "metadata": map[string]any{},
 	}}
 	for _, item := range l.Items {
 		u, err := item.unstructured()

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// PKIDir is the directory of etcd's certificates on a kubeadm node.
-const PKIDir = "/etc/kubernetes/pki/etcd"
+// pkiDir is the directory of etcd's certificates on a kubeadm node.
+const pkiDir = "/etc/kubernetes/pki/etcd"
 
 // etcdCommand returns the etcd command line for target. Since the data is in place, etcd reads
 // members, IDs and token from its log and ignores the --initial flags (embed/etcd.go,
@@ -40,9 +40,9 @@ func etcdCommand(plan *Plan, target Target) []string {
 
 func certificates(prefix, name string) []string {
 	return []string{
-		"--" + prefix + "cert-file=" + path.Join(PKIDir, name+".crt"),
-		"--" + prefix + "key-file=" + path.Join(PKIDir, name+".key"),
-		"--" + prefix + "trusted-ca-file=" + path.Join(PKIDir, "ca.crt"),
+		"--" + prefix + "cert-file=" + path.Join(pkiDir, name+".crt"),
+		"--" + prefix + "key-file=" + path.Join(pkiDir, name+".key"),
+		"--" + prefix + "trusted-ca-file=" + path.Join(pkiDir, "ca.crt"),
 		"--" + prefix + "client-cert-auth",
 	}
 }

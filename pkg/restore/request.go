@@ -70,7 +70,7 @@ func PlanDirectories(file *snapshot.File, r Request) (plan *Plan, err error) {
 // planForStored plans a restore for the members in the backup, completed by the manifests in it.
 func planForStored(file snapshot.File, seats []Seat, options Options) (*Plan, error) {
 	listed := file.Members
-	file.Members = CompleteSeats(listed, seats)
+	file.Members = completeSeats(listed, seats)
 	plan, err := NewPlan(&file, options)
 	if errors.Is(err, ErrMembers) && !errors.Is(err, ErrNoMember) {
 		return nil, &StoredMembersError{Err: err, Members: file.Members}

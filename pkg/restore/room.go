@@ -22,7 +22,7 @@ type Room struct {
 // quotaOf returns the smallest quota of the seats that the members have.
 func quotaOf(members []Target, seats []Seat) (quota Quota) {
 	for _, m := range members {
-		if seat, ok := SeatAt(seats, m.PeerURLs); ok {
+		if seat, ok := seatAt(seats, m.PeerURLs); ok {
 			quota = quota.Min(seat.Quota, "the manifest of "+seat.Name+" in the backup")
 		}
 	}
@@ -64,7 +64,7 @@ func (p *Plan) checkRoom(quota Quota) {
 // ownFlags returns the flags that a member's command gets besides those of the restore: those of its manifest, and the quota.
 func (r Room) ownFlags(member Target, seats []Seat) map[string]string {
 	flags := map[string]string{}
-	if seat, ok := SeatAt(seats, member.PeerURLs); ok {
+	if seat, ok := seatAt(seats, member.PeerURLs); ok {
 		maps.Copy(flags, seat.Flags)
 	}
 	maps.DeleteFunc(flags, func(name, value string) bool {

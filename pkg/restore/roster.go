@@ -68,8 +68,8 @@ func seatOf(pod *corev1.Pod) (Seat, bool) {
 	return Seat{}, false
 }
 
-// SeatAt returns the seat that has one of these peer URLs.
-func SeatAt(seats []Seat, peerURLs []string) (Seat, bool) {
+// seatAt returns the seat that has one of these peer URLs.
+func seatAt(seats []Seat, peerURLs []string) (Seat, bool) {
 	for _, seat := range seats {
 		if slices.ContainsFunc(seat.PeerURLs, func(url string) bool { return slices.Contains(peerURLs, url) }) {
 			return seat, true
@@ -81,13 +81,13 @@ func SeatAt(seats []Seat, peerURLs []string) (Seat, bool) {
 // defaultPeer is the peer URL of the only member that etcdutl restores without flags. It stays in the member list.
 const defaultPeer = "http://localhost:2380"
 
-// CompleteSeats returns the members with the names of their seats where they have none: etcd 3.5.12 stores no name for a member
+// completeSeats returns the members with the names of their seats where they have none: etcd 3.5.12 stores no name for a member
 // that joined later. A member that etcdutl has restored with its defaults also gets the peer URLs of its seat.
-func CompleteSeats(members []etcd.Member, seats []Seat) []etcd.Member {
+func completeSeats(members []etcd.Member, seats []Seat) []etcd.Member {
 	members = slices.Clone(members)
 	for i := range members {
 		m := &members[i]
-		if seat, ok := SeatAt(seats, m.PeerURLs); ok && m.Name == "" {
+		if seat, ok := seatAt(seats, m.PeerURLs); ok && m.Name == "" {
 			m.Name = seat.Name
 		}
 		if len(members) > 1 || !slices.Equal(m.PeerURLs, []string{defaultPeer}) {

@@ -22,7 +22,7 @@ func TestComplete(t *testing.T) {
 		"renamed since":           {[]etcd.Member{member("b", defaultPeer)}, []etcd.Member{second}, []Seat{a, b}},
 		"one of several seats":    {[]etcd.Member{member("default", defaultPeer)}, []etcd.Member{member("default", defaultPeer)}, []Seat{a, b}},
 	} {
-		if diff := cmp.Diff(c.want, CompleteSeats(c.members, c.seats)); diff != "" {
+		if diff := cmp.Diff(c.want, completeSeats(c.members, c.seats)); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}

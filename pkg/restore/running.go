@@ -34,7 +34,7 @@ func ReadRunning(cluster discover.Cluster, overview etcd.Overview) Running {
 		}
 		found.Quota = found.Quota.Min(view.Quota, "the running "+view.Name)
 	}
-	for _, m := range CompleteSeats(listed, found.Seats) {
+	for _, m := range completeSeats(listed, found.Seats) {
 		if !m.Learner && m.Name != "" {
 			found.Members = append(found.Members, Target{Name: m.Name, PeerURLs: m.PeerURLs})
 		}

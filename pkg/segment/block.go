@@ -129,7 +129,7 @@ func parseBlockHead(b []byte) (blockHead, error) {
 	}
 	// zstd adds 3 bytes to each 128 KiB that it can't compress, and a header.
 	most := uint64(h.size) + uint64(h.size)>>10 + 64
-	if h.size > MaxBlock || uint64(h.packed) > most || uint64(h.events) > 1+uint64(h.size)/minEvent {
+	if h.size > maxBlock || uint64(h.packed) > most || uint64(h.events) > 1+uint64(h.size)/minEvent {
 		return blockHead{}, fmt.Errorf("it claims %d bytes for %d bytes with %d events", h.packed, h.size, h.events)
 	}
 	return h, nil

@@ -119,16 +119,16 @@ func TestAbsurdClaims(t *testing.T) {
 		return append(head.append(newBodyHead()), packed...)
 	}
 	// 256 MiB that are announced and missing.
-	absent := blockHead{packed: MaxBlock, size: MaxBlock, events: MaxBlock / minEvent, span: span{42, 42, 1, 1}}
+	absent := blockHead{packed: maxBlock, size: maxBlock, events: maxBlock / minEvent, span: span{42, 42, 1, 1}}
 	// 64 MiB for 10 bytes, which are there.
 	padded := blockHead{packed: 64 << 20, size: 10, events: 1, span: span{42, 42, 1, 1}}
 	for name, body := range map[string][]byte{
 		"padding":         append(padded.append(newBodyHead()), make([]byte, 64<<20)...),
-		"plain size":      of(MaxBlock, packed),
-		"frame":           of(MaxBlock, frame),
+		"plain size":      of(maxBlock, packed),
+		"frame":           of(maxBlock, frame),
 		"frame of small":  of(10, frame),
 		"segments":        of(10, segments),
-		"window":          of(MaxBlock, window),
+		"window":          of(maxBlock, window),
 		"window of small": of(10, window),
 		"packed size":     append(absent.append(newBodyHead()), packed...),
 	} {

@@ -174,7 +174,7 @@ func (d *Decoder) nextBlock(head []byte) error {
 
 // open reads and decompresses the records of the current block.
 func (d *Decoder) open() error {
-	if d.packed.Cap() > 4*BlockSize { // don't keep the memory of one large revision
+	if d.packed.Cap() > 4*blockSize { // don't keep the memory of one large revision
 		d.packed = bytes.Buffer{}
 	}
 	d.packed.Reset()

@@ -34,11 +34,11 @@ type Encoder struct {
 // NewEncoder returns an Encoder that writes a body to w, in a few large writes.
 func NewEncoder(w io.Writer) *Encoder {
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
-		zstd.WithWindowSize(BlockSize), zstd.WithEncoderCRC(false))
+		zstd.WithWindowSize(blockSize), zstd.WithEncoderCRC(false))
 	if err != nil {
 		panic("segment: internal error: " + err.Error())
 	}
-	return &Encoder{w: w, zstd: z, sum: sha256.New(), block: BlockSize}
+	return &Encoder{w: w, zstd: z, sum: sha256.New(), block: blockSize}
 }
 
 // Encode appends a record, and keeps no reference to it. If the record can't follow the earlier
@@ -52,7 +52,7 @@ func (e *Encoder) Encode(record Record) error {
 		return e.encodeChange(change)
 	}
 	plain := record.append(e.plain, &e.cursor)
-	if len(plain) > MaxBlock {
+	if len(plain) > maxBlock {
 		return fmt.Errorf("encode %T: %w", record, ErrTooLarge)
 	}
 	if err := e.order.admit(record); err != nil {
@@ -67,7 +67,7 @@ func (e *Encoder) encodeChange(change Change) error {
 	size := change.size()
 	// Notes stay in the block of the change before them, so that each block has a change.
 	full := e.head.span.first != 0 && len(e.plain)+size > e.block
-	if size > maxChange || !full && len(e.plain)+size > MaxBlock {
+	if size > maxChange || !full && len(e.plain)+size > maxBlock {
 		return fmt.Errorf("encode revision %d of %d bytes: %w", change.Revision, size, ErrTooLarge)
 	}
 	if err := e.order.admit(change); err != nil {
@@ -150,7 +150,7 @@ func (e *Encoder) flush() error {
 
 // keepSmall returns b for reuse, or nil if one large revision has made it much larger than usual.
 func keepSmall(b []byte) []byte {
-	if cap(b) > 4*BlockSize {
+	if cap(b) > 4*blockSize {
 		return nil
 	}
 	return b[:0]

@@ -182,7 +182,7 @@ func TestBlocks(t *testing.T) {
 	for i := range 3000 {
 		s = append(s, change(Revision(i+2), int64(i), put("key", strings.Repeat("v", 1000)), put("other", "v")))
 	}
-	s[1000] = change(1002, 1000, put("large", strings.Repeat("l", 5*BlockSize)), put("b", ""))
+	s[1000] = change(1002, 1000, put("large", strings.Repeat("l", 5*blockSize)), put("b", ""))
 	body, _ := s.encode(t)
 	records, _, err := readAll(bytes.NewReader(body))
 	if err != nil {
@@ -196,7 +196,7 @@ func TestBlocks(t *testing.T) {
 			t.Fatal(err)
 		}
 		sizes = append(sizes, int(head.size)>>10)
-		if alone := head.span.first == head.span.last; head.size > BlockSize && !alone {
+		if alone := head.span.first == head.span.last; head.size > blockSize && !alone {
 			t.Errorf("the revisions %d to %d share %d bytes", head.span.first, head.span.last, head.size)
 		}
 	}

@@ -109,7 +109,7 @@ func TestForged(t *testing.T) {
 		{"a size too small", func(b []block) []block { b[0].size--; return b }, "block 0: segment is damaged: unpack"},
 		{"a size too large", func(b []block) []block { b[0].size++; return b }, "unpack"},
 		{"no record", func(b []block) []block { b[0].plain, b[0].size = nil, 0; return b }, "claims"},
-		{"a size beyond all", func(b []block) []block { b[0].size = MaxBlock + 1; return b }, "claims"},
+		{"a size beyond all", func(b []block) []block { b[0].size = maxBlock + 1; return b }, "claims"},
 		{"events beyond the size", func(b []block) []block { b[0].events = b[0].size; return b }, "claims"},
 		{"a revision again", func(b []block) []block { return only(b, change(42, 20, put("a", ""))) }, "revision 42 follows 42"},
 		{"a revision missing", func(b []block) []block { return only(b, change(44, 20, put("a", ""))) }, "revision 44 follows 42"},

@@ -21,7 +21,7 @@ func FuzzDecode(f *testing.F) {
 // FuzzForged is FuzzDecode with correct checksums, to reach the code behind them: a block of any
 // records under any header.
 func FuzzForged(f *testing.F) {
-	body, _ := sample().encodeIn(f, BlockSize)
+	body, _ := sample().encodeIn(f, blockSize)
 	for _, part := range blocks(f, body)[:1] {
 		for _, plain := range append(mutations(part.plain), part.plain) {
 			f.Add(plain, part.events, int64(part.span.first), int64(part.span.last), part.span.firstTime, part.span.lastTime)

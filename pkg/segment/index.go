@@ -15,8 +15,8 @@ import (
 // An index has hashes in place of keys. So it may name a range in which a key did not change, but never leaves one out.
 
 const (
-	// MaxIndexParts is the number of segments that a writer completes in half an hour, the usual time between two bases.
-	MaxIndexParts = 225
+	// maxIndexParts is the number of segments that a writer completes in half an hour, the usual time between two bases.
+	maxIndexParts = 225
 	// MaxIndexSize limits an encoded index.
 	MaxIndexSize = 4 << 20
 	maxHead      = 16 << 10
@@ -90,7 +90,7 @@ func (b *IndexBuilder) Fits(p IndexPart) bool {
 }
 
 // Full reports whether b has all its parts.
-func (b *IndexBuilder) Full() bool { return len(b.lengths) == MaxIndexParts }
+func (b *IndexBuilder) Full() bool { return len(b.lengths) == maxIndexParts }
 
 // Add adds a part that fits.
 func (b *IndexBuilder) Add(p IndexPart) {
@@ -138,7 +138,7 @@ type IndexRange struct{ First, Last Revision }
 // must end at the revision last.
 func Unchanged(index []byte, last Revision, key KeyHash) (head IndexHead, ranges []IndexRange, err error) {
 	line, entries, _ := bytes.Cut(index, []byte("\n"))
-	if len(line) > maxHead || json.Unmarshal(line, &head) != nil || head.Version != version || len(head.Lengths) > MaxIndexParts || head.First < 1 {
+	if len(line) > maxHead || json.Unmarshal(line, &head) != nil || head.Version != version || len(head.Lengths) > maxIndexParts || head.First < 1 {
 		return head, nil, fmt.Errorf("%w: its first line", errInvalid)
 	}
 	changed, err := partsOf(entries, key)

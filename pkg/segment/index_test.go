@@ -33,7 +33,7 @@ func TestUnchanged(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var b IndexBuilder
 	var parts [][]string
-	for i := range MaxIndexParts {
+	for i := range maxIndexParts {
 		keys := []string{"always", fmt.Sprint("key", random.IntN(50)), fmt.Sprint("key", random.IntN(50))}
 		part := partOf(Revision(10+3*i), keys...)
 		if !b.Fits(part) {

@@ -25,13 +25,13 @@ import (
 const Version = 1
 
 const (
-	// BlockSize is the size limit of a block's records in bytes, uncompressed. Only a single
+	// blockSize is the size limit of a block's records in bytes, uncompressed. Only a single
 	// revision with its notes may be larger.
-	BlockSize = 1 << 20
-	// MaxBlock is the size limit of any block, uncompressed. It bounds the memory of a reader.
-	MaxBlock = 256 << 20
+	blockSize = 1 << 20
+	// maxBlock is the size limit of any block, uncompressed. It bounds the memory of a reader.
+	maxBlock = 256 << 20
 	// maxChange leaves room in a block for the notes that stay with a large change.
-	maxChange = MaxBlock / 2
+	maxChange = maxBlock / 2
 )
 
 var (

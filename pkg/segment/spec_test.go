@@ -23,7 +23,7 @@ type spec []Record
 // encode returns the body and the encoder's summary.
 func (s spec) encode(t testing.TB) ([]byte, Summary) {
 	t.Helper()
-	return s.encodeIn(t, BlockSize)
+	return s.encodeIn(t, blockSize)
 }
 
 // encodeIn is encode with a different block size.

@@ -12,7 +12,7 @@ import (
 const maxWindow = 8 << 20
 
 // trusted is the largest size that is allocated up front based only on what a block claims.
-const trusted = 4 * BlockSize
+const trusted = 4 * blockSize
 
 // unpacker decompresses blocks. Its zero value is ready to use.
 type unpacker struct{ zstd *zstd.Decoder }

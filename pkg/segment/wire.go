@@ -164,7 +164,7 @@ func (r *records) room(n int) []Event {
 }
 
 // maxRoom is the largest number of events for which memory is allocated at once.
-const maxRoom = BlockSize / 16
+const maxRoom = blockSize / 16
 
 func (r *records) leases() Leases {
 	n := r.count(1)

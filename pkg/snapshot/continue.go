@@ -17,7 +17,7 @@ func (d *Database) Continue(ctx context.Context, file PageFile, last int64, each
 	if err := file.Truncate(d.file.meta.size()); err != nil {
 		return nil, err
 	}
-	w := ContinuePages(file, int(d.file.pageSize), d.file.meta.high)
+	w := continuePages(file, int(d.file.pageSize), d.file.meta.high)
 	for name, b := range d.buckets {
 		w.Keep(name, b.root, b.inline)
 	}

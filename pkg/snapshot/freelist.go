@@ -36,7 +36,7 @@ func (f *File) ListFreePages(database *os.File) error {
 
 // page returns the start of the page that has this meta. bbolt alternates between pages 0 and 1.
 func (m boltMeta) page() []byte {
-	return PageMeta{PageSize: m.pageSize, Root: m.root, Freelist: m.freelist, Pages: m.high, Transaction: m.txid}.Page()
+	return pageMeta{PageSize: m.pageSize, Root: m.root, Freelist: m.freelist, Pages: m.high, Transaction: m.txid}.Page()
 }
 
 func putHeader(b []byte, p page) {

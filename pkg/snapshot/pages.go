@@ -62,8 +62,8 @@ func CreatePages(to io.WriterAt, pageSize, fill int) *PageWriter {
 	return &PageWriter{to: to, size: pageSize, fill: fill, next: metaPages, trees: map[string]*PageTree{}, kept: map[string][]byte{}}
 }
 
-// ContinuePages is Create for a file that has some pages already. Those that are not kept or linked become free.
-func ContinuePages(to io.WriterAt, pageSize int, pages uint64) *PageWriter {
+// continuePages is Create for a file that has some pages already. Those that are not kept or linked become free.
+func continuePages(to io.WriterAt, pageSize int, pages uint64) *PageWriter {
 	w := CreatePages(to, pageSize, pageSize)
 	w.next, w.continues = pages, true
 	return w
@@ -92,7 +92,7 @@ func (w *PageWriter) Commit() error {
 	if err := top.PutAll(w.kept); err != nil {
 		return err
 	}
-	meta := PageMeta{PageSize: uint32(w.size), Root: top.root(), Freelist: pagesNoFreelist}
+	meta := pageMeta{PageSize: uint32(w.size), Root: top.root(), Freelist: pagesNoFreelist}
 	if !w.continues { // without a list, bbolt would read every page to find that none is free
 		var page []byte
 		meta.Freelist, page = w.allocate(headerSize)
@@ -164,15 +164,15 @@ func bucketValue(root uint64, inline []byte) []byte {
 	return append(order.AppendUint64(order.AppendUint64(nil, root), 0), inline...)
 }
 
-// PageMeta is the state of a database after a transaction.
-type PageMeta struct {
+// pageMeta is the state of a database after a transaction.
+type pageMeta struct {
 	PageSize              uint32
 	Root, Freelist, Pages uint64
 	Transaction           uint64
 }
 
 // Page returns the start of the page that has m. bbolt alternates between pages 0 and 1.
-func (m PageMeta) Page() []byte {
+func (m pageMeta) Page() []byte {
 	b := make([]byte, headerSize)
 	order.PutUint64(b, m.Transaction%metaPages)
 	order.PutUint16(b[8:], pagesFlagMeta)

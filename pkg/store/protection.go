@@ -64,7 +64,7 @@ type KnownProtection struct {
 }
 
 // RequireProtection adds to a reader's keys what the archive's objects must have. bases are all of the archive, the oldest first. The
-// error is [UnknownWriterError].
+// error is [unknownWriterError].
 func RequireProtection(keys Keys, bases []Base, known KnownProtection) (_ Keys, err error) {
 	keys.OnlyEncrypted = known.Encrypted || HasEncrypted(bases)
 	if len(keys.Trusted) == 0 {
@@ -102,7 +102,7 @@ func writersOf(bases []Base, known KnownProtection) ([]ed25519.PublicKey, Trust,
 		// Whoever could replace all of this writer's bases could as well leave them unsigned, so a refusal would protect no more.
 		return signers, Assumed, nil
 	}
-	return nil, Named, &UnknownWriterError{Signers: signers, Unsigned: !staysSigned(bases)}
+	return nil, Named, &unknownWriterError{Signers: signers, Unsigned: !staysSigned(bases)}
 }
 
 // staysSigned reports whether no unsigned base follows a signed one.
@@ -111,13 +111,13 @@ func staysSigned(bases []Base) bool {
 	return first < 0 || !slices.ContainsFunc(bases[first:], func(b Base) bool { return b.Signer == nil })
 }
 
-// UnknownWriterError means that an archive is signed, and that it is not known which key to trust.
-type UnknownWriterError struct {
+// unknownWriterError means that an archive is signed, and that it is not known which key to trust.
+type unknownWriterError struct {
 	Signers  []ed25519.PublicKey
 	Unsigned bool // an unsigned base follows a signed one
 }
 
-func (e *UnknownWriterError) Error() string {
+func (e *unknownWriterError) Error() string {
 	const most = 5 // anybody can add more
 	lines := []string{"neither a key file nor an agent names its writer"}
 	for _, key := range e.Signers[:min(len(e.Signers), most)] {

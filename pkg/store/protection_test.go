@@ -47,7 +47,7 @@ func TestRequire(t *testing.T) {
 		for _, key := range keys.Trusted {
 			trusted += string(key[:1])
 		}
-		if errors.As(err, new(*UnknownWriterError)) != test.refused || trusted != test.trusted || keys.Trust != test.trust {
+		if errors.As(err, new(*unknownWriterError)) != test.refused || trusted != test.trusted || keys.Trust != test.trust {
 			t.Errorf("%+v: it trusts %q as %d: %v", test, trusted, keys.Trust, err)
 		}
 		if !keys.OnlyEncrypted || max(keys.ProtectedSince.Unix(), 0) != test.since {

@@ -85,15 +85,15 @@ func (e *Error) Unwrap() error { return e.Err }
 // KubeletCutOff reports whether the pod's kubelet can't reach its API server. The pod itself may work.
 func (e *Error) KubeletCutOff() bool { return kubeletCutOff(fmt.Sprint(e.Remote, e.Err)) }
 
-// ExitError means that a command in a pod ended with an exit code other than 0.
-type ExitError struct {
+// exitError means that a command in a pod ended with an exit code other than 0.
+type exitError struct {
 	Pod    Pod
 	Argv   []string
 	Code   int
 	Stderr string // the last 8 KiB of its standard error
 }
 
-func (e *ExitError) Error() string {
+func (e *exitError) Error() string {
 	return fmt.Sprintf("exec in %s: %s ended with %d: %s", e.Pod, e.Argv[0], e.Code, e.Stderr)
 }
 

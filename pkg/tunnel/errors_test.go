@@ -52,7 +52,7 @@ func TestErrorText(t *testing.T) {
 			"exec in kube-system/etcd-a: the kubelet can't reach its API server, so it lets no one in",
 		},
 		{target{pod: testPod}.error(ErrForbidden), "exec in kube-system/etcd-a: forbidden"},
-		{&ExitError{testPod, []string{"etcdctl", "x"}, 1, "no"}, "exec in kube-system/etcd-a: etcdctl ended with 1: no"},
+		{&exitError{testPod, []string{"etcdctl", "x"}, 1, "no"}, "exec in kube-system/etcd-a: etcdctl ended with 1: no"},
 	} {
 		if got := test.err.Error(); got != test.want {
 			t.Errorf("error reads %q, want %q", got, test.want)

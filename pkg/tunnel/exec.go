@@ -110,7 +110,7 @@ func (c *execution) outcome(ctx context.Context, a *attempt, err error, stderr *
 	case context.Cause(ctx) != nil:
 		return c.target.error(context.Cause(ctx)) // the caller canceled, or a write to stdout failed
 	case errors.As(err, &exit):
-		return &ExitError{Pod: c.target.pod, Argv: c.argv, Code: exit.Code, Stderr: stderr.String()}
+		return &exitError{Pod: c.target.pod, Argv: c.argv, Code: exit.Code, Stderr: stderr.String()}
 	case a.statusMissing():
 		return c.target.dropped(cmp.Or(err, errNoStatus))
 	case err == nil:

@@ -65,7 +65,7 @@ func TestExecReturnsExitCode(t *testing.T) {
 		})
 		var out bytes.Buffer
 		err := server.dialer(t, Options{}).Exec(t.Context(), testPod, "etcd", []string{"etcdctl", "x"}, &out)
-		var exit *ExitError
+		var exit *exitError
 		if !errors.As(err, &exit) {
 			t.Fatalf("error %v, want *ExitError", err)
 		}

@@ -23,8 +23,8 @@ import (
 // Nothing reaches a disk in plain text: the base is kept in an encrypted scratch file, and the changes are laid over
 // it in another one, as in a restore.
 
-// ProofOptions say what to prove.
-type ProofOptions struct {
+// proofOptions say what to prove.
+type proofOptions struct {
 	Archive  *store.Archive // with an identity that opens the base and the segments
 	Timeline store.TimelineID
 	Base     store.Mark
@@ -39,8 +39,8 @@ type ProofOptions struct {
 
 var errDiffers = errors.New("the archive differs from etcd")
 
-// Prove proves the archive. If it can't find out, the outcome is Skipped.
-func Prove(ctx context.Context, o ProofOptions) agent.Proof {
+// prove proves the archive. If it can't find out, the outcome is Skipped.
+func prove(ctx context.Context, o proofOptions) agent.Proof {
 	var p agent.Proof
 	err := run(ctx, o, &p)
 	switch {
@@ -64,7 +64,7 @@ func isDamage(err error) bool {
 	}, func(damage error) bool { return errors.Is(err, damage) })
 }
 
-func run(ctx context.Context, o ProofOptions, p *agent.Proof) error {
+func run(ctx context.Context, o proofOptions, p *agent.Proof) error {
 	revision, hashes, err := memberHashes(ctx, o.Sources) // first: etcd soon forgets a revision, the archive doesn't
 	if err != nil {
 		return err
@@ -118,7 +118,7 @@ func run(ctx context.Context, o ProofOptions, p *agent.Proof) error {
 
 // findChain returns the base and the segments of these writers up to a revision. It takes no other base in its
 // place: that would hide damage.
-func findChain(ctx context.Context, o ProofOptions, writers []segment.WriterID, revision segment.Revision) (store.Chain, error) {
+func findChain(ctx context.Context, o proofOptions, writers []segment.WriterID, revision segment.Revision) (store.Chain, error) {
 	all, err := o.Archive.Contents(ctx, store.Timeline{ID: o.Timeline})
 	if err != nil {
 		return store.Chain{}, err
@@ -133,7 +133,7 @@ func findChain(ctx context.Context, o ProofOptions, writers []segment.WriterID, 
 }
 
 // fetch copies a base into an encrypted scratch file.
-func fetch(ctx context.Context, o ProofOptions, b store.Base) (_ *durable.Scratch, err error) {
+func fetch(ctx context.Context, o proofOptions, b store.Base) (_ *durable.Scratch, err error) {
 	// The disk may be etcd's, and the next base needs a scratch file too.
 	const reserve = 256 << 20
 	if err := restore.CheckFree("the proof", 2*b.Info.Size+reserve, o.ScratchDir); err != nil {
@@ -156,7 +156,7 @@ func fetch(ctx context.Context, o ProofOptions, b store.Base) (_ *durable.Scratc
 
 // replay lays the changes up to a revision over the base. Unlike a restore, it reads the last segment to its end, because
 // only then is all of it checked.
-func replay(ctx context.Context, o ProofOptions, chain store.Chain, over *snapshot.Overlay, revision int64) error {
+func replay(ctx context.Context, o proofOptions, chain store.Chain, over *snapshot.Overlay, revision int64) error {
 	reading := restore.ReadChain(ctx, o.Archive, o.Timeline, chain)
 	defer reading.Close() //nolint:errcheck // only read
 	_, err := restore.Replay(ctx, over, revision, func() (segment.Record, error) {

@@ -194,7 +194,7 @@ func (a *Agent) prove(ctx context.Context) (agent.Proof, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(t.ctx, func() { cancel(errHandedOver) })()
-	return Prove(ctx, ProofOptions{
+	return prove(ctx, proofOptions{
 		Archive: a.options.Backup.Archive.Own(), Timeline: began.base.Timeline, Base: began.base.Mark,
 		Sources: t.sources, ScratchDir: a.options.Backup.ScratchDir, Rate: proofRate,
 		Await: func(ctx context.Context, revision segment.Revision) ([]segment.WriterID, error) {

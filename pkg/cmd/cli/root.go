@@ -155,11 +155,11 @@ func OnlyCommands(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	return fmt.Errorf("unknown command %q%s", args[0], DidYouMean(c, args[0]))
+	return fmt.Errorf("unknown command %q%s", args[0], didYouMean(c, args[0]))
 }
 
-// DidYouMean returns the end of a sentence that names the commands of c which a word may mean, if there are any.
-func DidYouMean(c *cobra.Command, word string) string {
+// didYouMean returns the end of a sentence that names the commands of c which a word may mean, if there are any.
+func didYouMean(c *cobra.Command, word string) string {
 	c.SuggestionsMinimumDistance = 2
 	near := c.SuggestionsFor(word)
 	if meant, ok := otherWords[word]; ok && !c.HasParent() {

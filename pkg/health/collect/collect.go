@@ -31,7 +31,7 @@ func (o Observer) Collect(ctx context.Context, m *Measurement) (found health.Fac
 	})
 	survey := sync.OnceValue(func() health.Seen[etcd.ObjectSurvey] { return o.Objects(ctx) })
 	if m != nil { // before the rest, whose reads would count as etcd's load
-		AddStoredSettings(ctx, o.Cluster, o.Timeout)
+		addStoredSettings(ctx, o.Cluster, o.Timeout)
 		sources := o.sources(m, survey)
 		sources.Overview = func(context.Context) etcd.Overview { return overview() }
 		found = *health.Collect(ctx, sources)
@@ -51,7 +51,7 @@ func (o Observer) sources(m *Measurement, survey func() health.Seen[etcd.ObjectS
 		WithoutKubernetes: "etcd was reached without Kubernetes",
 	}
 	s.HandMade = func(ctx context.Context) health.Fact[[]health.HandEdits] {
-		return HandMade(ctx, c, o.NodeRoot, o.Timeout)
+		return handMade(ctx, c, o.NodeRoot, o.Timeout)
 	}
 	s.Snapshots = func(ctx context.Context) health.Fact[source.NativeSet] {
 		return Snapshots(ctx, c, o.NodeRoot, o.Timeout)

@@ -32,7 +32,7 @@ func (d Defrag) Collect(ctx context.Context) (f maintain.DefragFacts, err error)
 		return f, err
 	}
 	f.Around = map[etcd.ID]maintain.Around{}
-	archive := OrSnapshots(d.Archive(ctx), Snapshots(ctx, c, d.NodeRoot, d.Timeout))
+	archive := orSnapshots(d.Archive(ctx), Snapshots(ctx, c, d.NodeRoot, d.Timeout))
 	f.Backup = maintain.Backup{Newest: latest(archive.Value.LastCapture, archive.Value.LastBase), Reason: archive.Reason}
 	var (
 		asked sync.WaitGroup
@@ -68,7 +68,7 @@ func (d Defrag) around(ctx context.Context, m *connect.Member, status *etcd.Stat
 	if m.Pod != nil {
 		around.Liveness = m.Pod.Liveness
 		if c.Kubernetes != nil {
-			around.APIServers, around.Ours = Dependents(c.Kubernetes.APIServers, *m.Pod, c.Kubernetes.Host)
+			around.APIServers, around.Ours = dependents(c.Kubernetes.APIServers, *m.Pod, c.Kubernetes.Host)
 		}
 		if c.Node != nil {
 			around.DiskFree = diskFree(c.Node.DataDir)

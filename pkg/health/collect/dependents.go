@@ -11,9 +11,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
-// Dependents returns the API servers that reach etcd, or a part of their keys, only through this pod, and whether
+// dependents returns the API servers that reach etcd, or a part of their keys, only through this pod, and whether
 // one of them is the one at host.
-func Dependents(servers []discover.APIServer, pod discover.Pod, host string) (names []string, ours bool) {
+func dependents(servers []discover.APIServer, pod discover.Pod, host string) (names []string, ours bool) {
 	for _, server := range servers {
 		lists := append(slices.Collect(maps.Values(server.EtcdOverrides)), server.EtcdServers)
 		if slices.ContainsFunc(lists, func(urls []string) bool { return len(urls) == 1 && leadsTo(urls[0], server.Node, pod) }) {

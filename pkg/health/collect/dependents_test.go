@@ -29,13 +29,13 @@ func TestDependents(t *testing.T) {
 		{"one of several", server("node1", "https://127.0.0.1:2379", "https://10.0.0.1:2379"), "", false, false},
 		{"for the events alone", overridden, "", true, false},
 	} {
-		names, ours := Dependents([]discover.APIServer{test.server}, pod, test.host)
+		names, ours := dependents([]discover.APIServer{test.server}, pod, test.host)
 		if (len(names) > 0) != test.want || ours != test.ours {
 			t.Errorf("%s: %v %t", test.name, names, ours)
 		}
 	}
 	podless := discover.APIServer{Node: "node1", EtcdServers: []string{"https://127.0.0.1:2379"}}
-	if names, _ := Dependents([]discover.APIServer{podless}, pod, ""); len(names) != 1 || names[0] != "kube-apiserver on node1" {
+	if names, _ := dependents([]discover.APIServer{podless}, pod, ""); len(names) != 1 || names[0] != "kube-apiserver on node1" {
 		t.Errorf("an API server without a pod is called %q", names)
 	}
 }

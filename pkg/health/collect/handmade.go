@@ -26,9 +26,9 @@ const (
 	noKubeadmConfig      = "the cluster has no " + kubeadmConfig
 )
 
-// HandMade returns what kubeadm upgrade would drop from the control plane's pods: from all through Kubernetes, or from
+// handMade returns what kubeadm upgrade would drop from the control plane's pods: from all through Kubernetes, or from
 // those of this node. nodeRoot is where the node's disk is mounted.
-func HandMade(ctx context.Context, c *connect.Cluster, nodeRoot string, timeout time.Duration) health.Fact[[]health.HandEdits] {
+func handMade(ctx context.Context, c *connect.Cluster, nodeRoot string, timeout time.Duration) health.Fact[[]health.HandEdits] {
 	var (
 		config health.Fact[string]
 		pods   []health.EditedPod

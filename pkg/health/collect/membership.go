@@ -28,7 +28,7 @@ func MemberFacts(ctx context.Context, c *connect.Cluster, overview etcd.Overview
 	facts.FitsSSH = c.Transport == connect.Direct || hasOwnMachines
 	if k := c.Kubernetes; k != nil {
 		facts.Uncounted = func(ctx context.Context, node string) string { return whyUncounted(ctx, k, node) }
-		facts.Dependents = func(pod discover.Pod) ([]string, bool) { return Dependents(k.APIServers, pod, k.Host) }
+		facts.Dependents = func(pod discover.Pod) ([]string, bool) { return dependents(k.APIServers, pod, k.Host) }
 	}
 	at := slices.IndexFunc(c.Members, func(m *connect.Member) bool { return m.Client != nil })
 	if at >= 0 && (c.Transport == connect.Direct || c.Transport == connect.OnNode) {

@@ -42,7 +42,7 @@ func known(c *connect.Cluster, overview etcd.Overview) *health.Observation {
 		Kubeadm: c.Distro == "kubeadm" && len(c.Pods) > 0 && c.Pods[0].Manifest == "etcd",
 	}
 	for i, m := range c.Members {
-		// A node knows only its own pod. The rules don't get those of [AddStoredSettings], which status lacks.
+		// A node knows only its own pod. The rules don't get those of [addStoredSettings], which status lacks.
 		if m.Pod != nil && (c.Node == nil || i == 0 && !c.Node.Remote) {
 			f.Pods[m.Name] = m.Pod
 		}

@@ -30,27 +30,27 @@ const (
 	lastEdge = 3.2768
 )
 
-// ProbeLimit is what one member's probes prove about the round trip to a peer.
-type ProbeLimit struct {
+// probeLimit is what one member's probes prove about the round trip to a peer.
+type probeLimit struct {
 	AtMost       time.Duration // 0 if they prove nothing
 	Observations int
 	Pending      bool // a later reading may prove more
 }
 
-// ReadProbes returns the limit for a peer, from two readings of a member's metrics. They may be the same. secure says whether
+// readProbes returns the limit for a peer, from two readings of a member's metrics. They may be the same. secure says whether
 // the peer's port has TLS.
-func ReadProbes(before, now *etcd.Metrics, peer etcd.ID, secure bool) ProbeLimit {
+func readProbes(before, now *etcd.Metrics, peer etcd.ID, secure bool) probeLimit {
 	id := strconv.FormatUint(uint64(peer), 16)
 	if active, _ := now.Value("etcd_network_active_peers", "Remote", id); active < 1 {
-		return ProbeLimit{}
+		return probeLimit{}
 	}
 	sum, count := now.Sum(histogram, "To", id)
 	sumBefore, countBefore := before.Sum(histogram, "To", id)
 	if count < countBefore { // it has restarted
-		return ProbeLimit{}
+		return probeLimit{}
 	}
 	added := int(count - countBefore)
-	limit, best := ProbeLimit{Pending: true}, math.Inf(1)
+	limit, best := probeLimit{Pending: true}, math.Inf(1)
 	offer := func(seconds float64, observations int) {
 		if seconds < best {
 			best, limit.Observations = seconds, observations

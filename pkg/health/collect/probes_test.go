@@ -36,7 +36,7 @@ func TestLimitIsNeverTooLowAndEndsExact(t *testing.T) {
 			for _, zeros := range []int{0, 40} {
 				seen := make([]float64, zeros)
 				var open, fresh float64
-				var last ProbeLimit
+				var last probeLimit
 				for second := 1; second < 800; second++ {
 					if second%4 == 0 {
 						open, fresh = open+(rtt-open)/8, fresh+(3*rtt-fresh)/8
@@ -50,8 +50,8 @@ func TestLimitIsNeverTooLowAndEndsExact(t *testing.T) {
 					before := page(t, 1, seen)
 					seen = append(seen, open, fresh)
 					now := page(t, 1, seen)
-					last = ReadProbes(before, now, 0xa, true)
-					for _, got := range []ProbeLimit{last, ReadProbes(now, now, 0xa, true)} {
+					last = readProbes(before, now, 0xa, true)
+					for _, got := range []probeLimit{last, readProbes(now, now, 0xa, true)} {
 						if got.AtMost != 0 && got.AtMost.Seconds() < rtt*0.999 {
 							t.Errorf("round trip %g, outage %g, after %ds: %+v", rtt, outage, second, got)
 						}
@@ -67,7 +67,7 @@ func TestLimitIsNeverTooLowAndEndsExact(t *testing.T) {
 
 func TestWhatProvesNothing(t *testing.T) {
 	fast := slices.Repeat([]float64{0.001}, 20)
-	if got := ReadProbes(page(t, 1, fast), page(t, 1, fast), 0xa, true); got.AtMost == 0 || got.AtMost > 2*time.Millisecond {
+	if got := readProbes(page(t, 1, fast), page(t, 1, fast), 0xa, true); got.AtMost == 0 || got.AtMost > 2*time.Millisecond {
 		t.Errorf("a calm history needs no second reading: %+v", got)
 	}
 	slowed := page(t, 1, append(slices.Clone(fast), 0.2))
@@ -78,7 +78,7 @@ func TestWhatProvesNothing(t *testing.T) {
 		"a restart":             {page(t, 1, fast), page(t, 1, fast[:2])},
 		"mostly fast":           {slowed, slowed},
 	} {
-		if got := ReadProbes(readings[0], readings[1], 0xa, true); got.AtMost != 0 {
+		if got := readProbes(readings[0], readings[1], 0xa, true); got.AtMost != 0 {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

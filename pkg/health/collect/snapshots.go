@@ -74,8 +74,8 @@ func snapshotsOf(root string, c discover.LocalCluster) (source.NativeSet, error)
 	return source.NativeOnNode(root, cmp.Or(member.Node, host), system, flags)
 }
 
-// OrSnapshots returns backup, or the newest of the distribution's own snapshots if that is newer.
-func OrSnapshots(backup health.Fact[health.Archive], own health.Fact[source.NativeSet]) health.Fact[health.Archive] {
+// orSnapshots returns backup, or the newest of the distribution's own snapshots if that is newer.
+func orSnapshots(backup health.Fact[health.Archive], own health.Fact[source.NativeSet]) health.Fact[health.Archive] {
 	if all := own.Value.Snapshots; len(all) > 0 && all[0].Time.After(latest(backup.Value.LastCapture, backup.Value.LastBase)) {
 		return health.Known(health.Archive{Location: all[0].Location, LastBase: all[0].Time})
 	}

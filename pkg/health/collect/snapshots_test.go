@@ -27,7 +27,7 @@ func TestOwnSnapshotCountsIfItIsTheNewest(t *testing.T) {
 		{health.Known(health.Archive{Location: "archive", LastCapture: taken.Add(-time.Hour)}), "own"},
 		{health.Known(health.Archive{Location: "archive", LastCapture: taken.Add(time.Hour)}), "archive"},
 	} {
-		if got := OrSnapshots(test.backup, own); !got.Known() || got.Value.Location != test.want {
+		if got := orSnapshots(test.backup, own); !got.Known() || got.Value.Location != test.want {
 			t.Errorf("%+v: got %+v", test, got)
 		}
 	}

@@ -10,9 +10,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
-// AddStoredSettings gives the other servers of k3s or RKE2 their settings, if c was opened on a node. Only their Nodes show
+// addStoredSettings gives the other servers of k3s or RKE2 their settings, if c was opened on a node. Only their Nodes show
 // them, and those are in etcd.
-func AddStoredSettings(ctx context.Context, c *connect.Cluster, timeout time.Duration) {
+func addStoredSettings(ctx context.Context, c *connect.Cluster, timeout time.Duration) {
 	if c.Node == nil || !System(c).Rancher() {
 		return
 	}

@@ -25,7 +25,7 @@ func TestAddStoredSettings(t *testing.T) {
 		c.Members = append(c.Members, &connect.Member{Source: etcd.Source{Name: n.name, Node: n.name}})
 	}
 	c.Members[0].Pod, c.Members[0].Client, c.Members[0].Reader = &own, client, client
-	AddStoredSettings(t.Context(), c, time.Minute)
+	addStoredSettings(t.Context(), c, time.Minute)
 	if pods := known(c, etcd.Overview{}).Pods; len(pods) != 1 || pods["own"] == nil {
 		t.Errorf("the rules see other pods than for status: %v", pods)
 	}

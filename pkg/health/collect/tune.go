@@ -24,7 +24,7 @@ const longReads, shortReads = time.Minute, 2 * time.Second
 // Tune measures the disks for the time of sample, and meanwhile the connections between the members. It also returns
 // what health has collected on the way.
 func Tune(ctx context.Context, c *connect.Cluster, sample, timeout time.Duration, log *slog.Logger) (tune.Facts, *health.Facts) {
-	AddStoredSettings(ctx, c, timeout)
+	addStoredSettings(ctx, c, timeout)
 	var (
 		measuring sync.WaitGroup
 		connected []tune.RTT

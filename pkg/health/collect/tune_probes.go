@@ -55,7 +55,7 @@ func (p *Probes) Limits() (limits []tune.RTT, pending bool) {
 				continue
 			}
 			secure := !slices.ContainsFunc(to.view.Member.PeerURLs, func(url string) bool { return !strings.HasPrefix(url, "https:") })
-			limit := ReadProbes(from.first, from.last, to.view.Member.ID, secure)
+			limit := readProbes(from.first, from.last, to.view.Member.ID, secure)
 			pending = pending || limit.Pending && p.left > 0
 			if limit.AtMost == 0 {
 				continue

@@ -31,7 +31,7 @@ func (c *Cluster) Plan(ctx context.Context, overview etcd.Overview) (Plan, error
 	overview = c.askMachines(ctx, overview)
 	plan := newPlan(overview, c.Machines, c.Force)
 	for _, step := range slices.Clone(plan.Steps) {
-		if step.Action != ActionStop {
+		if step.Action != actionStop {
 			continue
 		}
 		a, err := step.machine.ask(ctx, request{Op: opCheck, Roster: plan.roster, Size: plan.size})

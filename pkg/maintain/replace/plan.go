@@ -14,8 +14,8 @@ import (
 
 // The actions on a machine.
 const (
-	ActionStop  maintain.Action = "stop"
-	ActionStart maintain.Action = "start"
+	actionStop  maintain.Action = "stop"
+	actionStart maintain.Action = "start"
 )
 
 // Step is a change of the members, or of a machine.
@@ -29,11 +29,11 @@ type Step struct {
 // String describes the step in a few words.
 func (s Step) String() string {
 	switch {
-	case s.Action == ActionStop:
+	case s.Action == actionStop:
 		return "stop etcd on " + s.Host
-	case s.Action == ActionStart && s.ID != 0:
+	case s.Action == actionStart && s.ID != 0:
 		return "keep the new etcd on " + s.Host + " running"
-	case s.Action == ActionStart:
+	case s.Action == actionStart:
 		return fmt.Sprintf("set the old data aside in %s, and start etcd on %s as that learner", s.machine.DataDir, s.Host)
 	}
 	return s.MemberStep.String()
@@ -104,7 +104,7 @@ func newPlan(overview etcd.Overview, machines []*Machine, force bool) Plan {
 		}
 	}
 	for _, m := range joining {
-		p.add(m, maintain.MemberStep{Action: ActionStop})
+		p.add(m, maintain.MemberStep{Action: actionStop})
 	}
 	for _, m := range learners {
 		p.promote(m)
@@ -159,7 +159,7 @@ func (p *planner) promote(m *Machine) {
 	view := viewOf(p.rest, m)
 	p.refusals = append(p.refusals, maintain.PlanPromote(p.rest, view).Refusals...)
 	if m.startedAs(view.Member.ID) { // its release may be unfinished
-		p.add(m, maintain.MemberStep{Action: ActionStart, ID: view.Member.ID})
+		p.add(m, maintain.MemberStep{Action: actionStart, ID: view.Member.ID})
 	}
 	p.add(m, maintain.MemberStep{Action: maintain.ActionPromote, ID: view.Member.ID})
 	p.leaveOut(m)
@@ -173,7 +173,7 @@ func (p *planner) join(m *Machine) {
 	addition := maintain.PlanAdd(p.rest, maintain.NewMember{Name: m.Member, PeerURLs: m.PeerURLs})
 	p.refusals = addition.Refusals
 	p.add(m, addition.Steps...)
-	p.add(m, maintain.MemberStep{Action: ActionStart}, maintain.MemberStep{Action: maintain.ActionPromote})
+	p.add(m, maintain.MemberStep{Action: actionStart}, maintain.MemberStep{Action: maintain.ActionPromote})
 }
 
 // note records the cluster that the plan is for.

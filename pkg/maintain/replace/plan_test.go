@@ -51,8 +51,8 @@ func TestAllMachinesStopBeforeOneJoins(t *testing.T) {
 	for _, step := range plan.Steps {
 		actions = append(actions, step.Action)
 	}
-	join := []maintain.Action{maintain.ActionAdd, ActionStart, maintain.ActionPromote}
-	if !slices.Equal(actions, slices.Concat([]maintain.Action{ActionStop, ActionStop}, join, join)) {
+	join := []maintain.Action{maintain.ActionAdd, actionStart, maintain.ActionPromote}
+	if !slices.Equal(actions, slices.Concat([]maintain.Action{actionStop, actionStop}, join, join)) {
 		t.Errorf("%v; refusals: %v", actions, plan.Refusals)
 	}
 }

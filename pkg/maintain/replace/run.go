@@ -52,12 +52,12 @@ func (r *run) do(ctx context.Context, step Step, notify func(string)) (err error
 	switch m := step.machine; {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case step.Action == ActionStop:
+	case step.Action == actionStop:
 		if m.Close(); m.Pod {
 			notify(fmt.Sprintf("waiting %ds, until the kubelet must have noticed", kubeletTime))
 		}
 		_, err = m.ask(ctx, request{Op: opStop, Roster: r.roster})
-	case step.Action == ActionStart:
+	case step.Action == actionStart:
 		_, err = m.ask(ctx, request{Op: opStart, Roster: r.roster, Learner: cmp.Or(step.ID, r.learner)})
 		r.use(m)
 	default:

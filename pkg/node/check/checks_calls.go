@@ -109,7 +109,7 @@ func DeadProxy(ctx context.Context, host node.Host, planned []restore.Target) []
 		if err != nil || isOwn(peer.Hostname()) {
 			continue
 		}
-		if proxy := ProxyFor(env, peer); proxy != nil && knock(ctx, proxy) != nil && ctx.Err() == nil {
+		if proxy := proxyFor(env, peer); proxy != nil && knock(ctx, proxy) != nil && ctx.Err() == nil {
 			return []Obstacle{NewObstacle(FlagsKind,
 				"etcd calls its peers through a proxy, "+proxy.Host+", which doesn't answer",
 				"add the members' addresses to NO_PROXY in "+host.Config(node.Etcd))}

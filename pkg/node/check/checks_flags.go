@@ -18,8 +18,8 @@ func OtherPrefix(host node.Host, o Origin, own string) []Obstacle {
 		"correct etcd-prefix in "+host.Config(node.APIServer))}
 }
 
-// FlagsForRecovery finds that etcd rejects the flags in its manifest. New data would not start it. root is the node's disk.
-func FlagsForRecovery(root string, host node.Host) (found []Obstacle) {
+// flagsForRecovery finds that etcd rejects the flags in its manifest. New data would not start it. root is the node's disk.
+func flagsForRecovery(root string, host node.Host) (found []Obstacle) {
 	if !host.Pod(node.Etcd) {
 		return nil
 	}
@@ -31,7 +31,7 @@ func FlagsForRecovery(root string, host node.Host) (found []Obstacle) {
 		if c.Manifest != host.Config(node.Etcd) {
 			continue
 		}
-		if why := Rejection(root, c); why != "" {
+		if why := rejection(root, c); why != "" {
 			found = append(found, NewObstacle(FlagsKind, "etcd doesn't start with its flags; "+why,
 				"correct that flag in "+c.Manifest+"; that may be all that etcd needs"))
 		}

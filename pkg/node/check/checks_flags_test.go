@@ -50,7 +50,7 @@ spec: {containers: [{name: etcd, command: [etcd, --name=n, "--listen-client-urls
 		for i, log := range test.runs {
 			write(fmt.Sprintf("var/log/pods/kube-system_etcd-n_1/etcd/%d.log", i), log, i+1)
 		}
-		found := FlagsForRecovery(root, node.StaticPods{Kubernetes: filepath.Join(root, "etc/kubernetes")})
+		found := flagsForRecovery(root, node.StaticPods{Kubernetes: filepath.Join(root, "etc/kubernetes")})
 		if len(found) > 0 != (test.want != "") || len(found) > 0 && !strings.Contains(found[0].Problem, test.want) {
 			t.Errorf("%s: got %q, want %q", name, found, test.want)
 		}

@@ -81,8 +81,8 @@ func (s Objects) bootstrap(ctx context.Context) map[string][]byte {
 	return found
 }
 
-// K3sServer finds what makes a server of k3s reject any data at its start.
-func K3sServer(s node.Service) (found []Obstacle) {
+// k3sServer finds what makes a server of k3s reject any data at its start.
+func k3sServer(s node.Service) (found []Obstacle) {
 	if s.Distro != distro.K3s {
 		return nil
 	}

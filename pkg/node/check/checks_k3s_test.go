@@ -60,7 +60,7 @@ func TestWhatK3sWouldNotStartWith(t *testing.T) {
 		{"rotated token", func() []Obstacle { return Bootstrap(s, Origin{Bootstrap: sealed("before", "keys")}) }, "another token", false},
 		{"outdated settings", func() []Obstacle { return Bootstrap(stale, Origin{Bootstrap: sealed("now", "keys")}) }, "another token", false},
 		{"rotated keys", func() []Obstacle { return Bootstrap(s, Origin{Bootstrap: sealed("now", "old keys")}) }, "encryption-config.json", true},
-		{"removed", func() []Obstacle { return K3sServer(s) }, "was removed", true},
+		{"removed", func() []Obstacle { return k3sServer(s) }, "was removed", true},
 	} {
 		found := test.find()
 		if (len(found) == 0) != (test.want == "") || len(found) > 0 && !strings.Contains(found[0].Problem, test.want) {

@@ -75,11 +75,11 @@ func (s *State) peerURLs() (urls []*url.URL) {
 
 // isProxied reports whether a process with this environment calls one of the URLs through a proxy.
 func isProxied(env map[string]string, urls []*url.URL) bool {
-	return slices.ContainsFunc(urls, func(u *url.URL) bool { return ProxyFor(env, u) != nil })
+	return slices.ContainsFunc(urls, func(u *url.URL) bool { return proxyFor(env, u) != nil })
 }
 
-// ProxyFor returns the proxy through which an etcd with this environment calls a peer, or nil (client/pkg transport, NewTransport).
-func ProxyFor(env map[string]string, peer *url.URL) *url.URL {
+// proxyFor returns the proxy through which an etcd with this environment calls a peer, or nil (client/pkg transport, NewTransport).
+func proxyFor(env map[string]string, peer *url.URL) *url.URL {
 	get := func(name string) string { return cmp.Or(env[name], env[strings.ToLower(name)]) }
 	config := httpproxy.Config{HTTPProxy: get("HTTP_PROXY"), HTTPSProxy: get("HTTPS_PROXY"), NoProxy: get("NO_PROXY")}
 	proxy, _ := config.ProxyFunc()(peer) // it fails only in a CGI program

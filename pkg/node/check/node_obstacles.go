@@ -35,7 +35,7 @@ func (n *Node) Obstacles() []Obstacle {
 		found = append(found, NewObstacle(EncryptionKind, "can't read the API server's encryption keys: "+err.Error(),
 			"check the file that kube-apiserver has as --encryption-provider-config"))
 	}
-	found = slices.Concat(found, FlagsForRecovery("/", host), K3sServer(n.Service))
+	found = slices.Concat(found, flagsForRecovery("/", host), k3sServer(n.Service))
 	if host.Pod(node.APIServer) && KubeletIsDown("/") {
 		found = append(found, NewObstacle(KubeletKind, "the kubelet doesn't run, so nothing would stop or start the control plane",
 			"start it: systemctl start kubelet"))

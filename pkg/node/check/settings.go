@@ -60,9 +60,9 @@ func (s *State) settingFaults(now time.Time) []Fault {
 	return faults
 }
 
-// Rejection returns why etcd doesn't start with the flags in its manifest, whatever data it gets, or "". A log that is older
+// rejection returns why etcd doesn't start with the flags in its manifest, whatever data it gets, or "". A log that is older
 // than the manifest is about other flags.
-func Rejection(root string, c discover.LocalCluster) string {
+func rejection(root string, c discover.LocalCluster) string {
 	if faults := (&State{LocalCluster: c}).sharedPortFaults(); len(faults) > 0 {
 		return faults[0].Cause
 	}

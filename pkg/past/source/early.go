@@ -27,7 +27,7 @@ func (a archive) planIn(ctx context.Context, t *timeline, m Moment) (_ *restore.
 	case !found:
 		return nil, kept, err
 	case !m.orKept:
-		return nil, kept, &NotKeptError{Err: err, Revision: int64(before.revision), Time: before.time}
+		return nil, kept, &notKeptError{Err: err, Revision: int64(before.revision), Time: before.time}
 	}
 	plan, err = restore.PlanArchive(ctx, t.Archive, t.contents, restore.When{Revision: before.revision})
 	return plan, before.time, err

@@ -82,7 +82,7 @@ func (s Spec) revisionOrEnd(ctx context.Context, database past.Source, at time.T
 	}
 	_, head, err := database.Bounds(ctx)
 	if err == nil && at.Sub(end) > leaseLag {
-		return 0, &EndsError{Backup: name, Asked: at, End: end, Last: head}
+		return 0, &endsError{Backup: name, Asked: at, End: end, Last: head}
 	}
 	return head, err
 }
@@ -113,7 +113,7 @@ func (f file) whole(ctx context.Context, m Moment, dir string, r *Restorable) (e
 	}
 	if r.own.Bare {
 		if !f.SkipHashCheck && r.own.member != "" {
-			return f.failed(&PackedDirError{r.own.member})
+			return f.failed(&packedDirError{r.own.member})
 		}
 		if !f.SkipHashCheck {
 			return f.failed(snapshot.ErrNoChecksum)

@@ -28,9 +28,9 @@ func waysWithoutTimes(f hint.Failure) []command.Text {
 }
 
 // Hint implements [hint.Error].
-func (e *EndsError) Hint() hint.Hint { return hint.Input.Choose(e.ways) }
+func (e *endsError) Hint() hint.Hint { return hint.Input.Choose(e.ways) }
 
-func (e *EndsError) ways(f hint.Failure) []command.Text {
+func (e *endsError) ways(f hint.Failure) []command.Text {
 	switch {
 	case f.Given("--until"):
 		return hint.Texts("read up to its end: %s", rerun.Without("--until"))
@@ -59,9 +59,9 @@ func (e *BeginsError) ways(f hint.Failure) (hints []command.Text) {
 }
 
 // Hint implements [hint.Error].
-func (e *NotKeptError) Hint() hint.Hint { return hint.Input.Choose(e.ways) }
+func (e *notKeptError) Hint() hint.Hint { return hint.Input.Choose(e.ways) }
 
-func (e *NotKeptError) ways(f hint.Failure) []command.Text {
+func (e *notKeptError) ways(f hint.Failure) []command.Text {
 	if f.InPast() && f.Is(restore.ErrAfterLatest, restore.ErrClocks) {
 		return nil // theirs is better
 	}
@@ -79,7 +79,7 @@ func (e *NotKeptError) ways(f hint.Failure) []command.Text {
 // Hint implements [hint.Error].
 func (e *NoUnitError) Hint() hint.Hint {
 	return hint.Input.Say("for a time that long ago, add its unit, such as %dm or %dh", e.Number, e.Number).
-		And("for that revision, write %s%d", RevisionPrefix, e.Number)
+		And("for that revision, write %s%d", revisionPrefix, e.Number)
 }
 
 // Hint implements [hint.Error].
@@ -162,14 +162,14 @@ func (e *SnapshotsError) ways(f hint.Failure) []command.Text {
 }
 
 // Hint implements [hint.Error].
-func (*PackedDirError) Hint() hint.Hint {
+func (*packedDirError) Hint() hint.Hint {
 	return hint.Input.Say("unpack it, then restore the folder that contains the folder member: %s",
 		command.New(command.Nothing, "restore", "--from-data-dir", "DIR")).
 		And("or give up the newest writes, and take only its database: %s", rerun.Overrule(rerun.NoChecksum))
 }
 
 // Hint implements [hint.Error].
-func (e *ObjectError) Hint() hint.Hint {
+func (e *objectError) Hint() hint.Hint {
 	if e.Exists {
 		return hint.Input.Say("a snapshot is read with --from-file, for example: %s", hint.Restore(e.Address))
 	}

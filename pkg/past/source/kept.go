@@ -49,15 +49,15 @@ func keptBefore(c *store.Contents, at time.Time) (keptState, bool) {
 	return keptState{}, false
 }
 
-// NotKeptError means that an archive lacks the changes around a time, but has an earlier state.
-type NotKeptError struct {
+// notKeptError means that an archive lacks the changes around a time, but has an earlier state.
+type notKeptError struct {
 	Err      error
 	Revision int64 // of the last state before that time
 	Time     time.Time
 }
 
-func (e *NotKeptError) Error() string { return e.Err.Error() }
-func (e *NotKeptError) Unwrap() error { return e.Err }
+func (e *notKeptError) Error() string { return e.Err.Error() }
+func (e *notKeptError) Unwrap() error { return e.Err }
 
 // openKept opens a kept state of a timeline.
 func (l *lineage) openKept(ctx context.Context, c *store.Contents, kept keptState) (*State, error) {

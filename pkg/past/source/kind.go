@@ -44,7 +44,7 @@ func KindOf(text string) Kind {
 	switch info, err := os.Stat(text); {
 	case err != nil && !IsNativeName(text):
 		return KindUnknown
-	case err != nil || !info.IsDir() || HasDatabase(text):
+	case err != nil || !info.IsDir() || hasDatabase(text):
 		return KindSnapshot
 	}
 	for _, pattern := range []string{"*/*/*/timeline.json", "*/timeline.json"} { // a location, or one archive in it
@@ -71,13 +71,13 @@ func splitAddress(address string) (folder, name string) {
 	return folder, name
 }
 
-// ObjectError means that an address was taken for an archive and is a single object, or the other way round.
-type ObjectError struct {
+// objectError means that an address was taken for an archive and is a single object, or the other way round.
+type objectError struct {
 	Address string
 	Exists  bool
 }
 
-func (e *ObjectError) Error() string {
+func (e *objectError) Error() string {
 	if e.Exists {
 		return e.Address + " is a single object, and no archive"
 	}
@@ -88,7 +88,7 @@ func (e *ObjectError) Error() string {
 func (a Archive) withObject(ctx context.Context, address string, use func(b *store.Bucket, name string) error) (err error) {
 	folder, name := splitAddress(address)
 	if name == "" {
-		return &ObjectError{Address: address}
+		return &objectError{Address: address}
 	}
 	a.Location = folder
 	bucket, err := a.openBucket(ctx, false)
@@ -97,7 +97,7 @@ func (a Archive) withObject(ctx context.Context, address string, use func(b *sto
 	}
 	defer func() { err = errors.Join(err, bucket.Close()) }()
 	if _, err := bucket.Attributes(ctx, name); errors.Is(err, store.ErrNotFound) {
-		return &ObjectError{Address: address}
+		return &objectError{Address: address}
 	} else if err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (a Archive) unlessObject(ctx context.Context, bucket *store.Bucket, err err
 	if !IsAddress(a.Location) || a.withObject(ctx, a.Location, func(*store.Bucket, string) error { return nil }) != nil {
 		return unlessSnapshots(ctx, bucket, err)
 	}
-	return &ObjectError{Address: bucket.String(), Exists: true}
+	return &objectError{Address: bucket.String(), Exists: true}
 }
 
 // SnapshotsError means that a folder was taken for an archive or a data directory, and has snapshot files.

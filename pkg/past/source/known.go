@@ -129,24 +129,24 @@ func (s Spec) newestLocation(ctx context.Context, last Candidate) (Candidate, er
 			why = fmt.Sprintf("%s has the highest revision, but %s was written later", command.Quote(shown(best.Location)), command.Quote(shown(k.Location)))
 		}
 		if why != "" {
-			return last, &UnclearArchiveError{Why: why, Choices: rivals}
+			return last, &unclearArchiveError{Why: why, Choices: rivals}
 		}
 	}
 	return best.Candidate, nil
 }
 
-// UnclearArchiveError means that the key files name several archives of one cluster, and that the newest is not known. It
+// unclearArchiveError means that the key files name several archives of one cluster, and that the newest is not known. It
 // wraps a [SeveralFoundError].
-type UnclearArchiveError struct {
+type unclearArchiveError struct {
 	Why     string
 	Choices []Candidate
 }
 
-func (e *UnclearArchiveError) Error() string {
+func (e *unclearArchiveError) Error() string {
 	return fmt.Sprintf("it is not known which of the key file's archives is the newest: %s", e.Why)
 }
 
-func (e *UnclearArchiveError) Unwrap() error { return &SeveralFoundError{e.Choices} }
+func (e *unclearArchiveError) Unwrap() error { return &SeveralFoundError{e.Choices} }
 
 // listAll lists archives side by side. It leaves out a failure if the same archive was reached in another way.
 func (s Spec) listAll(ctx context.Context, named []Candidate, cluster string) []Known {

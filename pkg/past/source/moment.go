@@ -41,13 +41,13 @@ func (m Moment) OrKept() Moment {
 	return m
 }
 
-// RevisionPrefix marks a number as a revision. Only one that may be an age needs it.
-const RevisionPrefix = "rev:"
+// revisionPrefix marks a number as a revision. Only one that may be an age needs it.
+const revisionPrefix = "rev:"
 
 // ParseMoment reads a revision, or a time in one of the [Forms]. Its error is a [*MomentError].
 func ParseMoment(text string, now time.Time) (Moment, error) {
 	text = string(input.Unquote([]byte(text)))
-	number, marked := strings.CutPrefix(text, RevisionPrefix)
+	number, marked := strings.CutPrefix(text, revisionPrefix)
 	if revision, err := strconv.ParseInt(number, 10, 64); err == nil && revision > 0 {
 		return Moment{revision: revision, bare: !marked}, nil
 	}

@@ -31,14 +31,14 @@ func (e *NoUnitError) Error() string {
 	return fmt.Sprintf("%d has no unit, and as a revision it would be the cluster's first seconds", e.Number)
 }
 
-// EndsError means that a time is after the end of a backup.
-type EndsError struct {
+// endsError means that a time is after the end of a backup.
+type endsError struct {
 	Backup     string // its name in a sentence
 	Asked, End time.Time
 	Last       int64 // its last revision
 }
 
-func (e *EndsError) Error() string {
+func (e *endsError) Error() string {
 	return fmt.Sprintf("%s ends at %s, revision %d, so it doesn't have %s", e.Backup, stamp(e.End), e.Last, stamp(e.Asked))
 }
 
@@ -92,7 +92,7 @@ func (l *lineage) checkEnd(at time.Time) error {
 	if at.Sub(ended(l.end())) <= stillWrites || at.Sub(end) <= stillWrites {
 		return nil
 	}
-	return &EndsError{Backup: "the archive", Asked: at, End: end, Last: int64(last)}
+	return &endsError{Backup: "the archive", Asked: at, End: end, Last: int64(last)}
 }
 
 // checkFirstRevision refuses a number that is lower than all revisions of the archive.

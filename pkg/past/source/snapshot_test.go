@@ -94,7 +94,7 @@ func TestTimeAfterASnapshot(t *testing.T) {
 	_, restoring := Snapshot(t.Context(), spec, late, t.TempDir())
 	_, salvaging := Snapshot(t.Context(), Spec{DataDir: cluster.Members[0].Dir}, late, t.TempDir())
 	for i, err := range []error{reading, sending, restoring, salvaging} {
-		if ends, ok := errors.AsType[*EndsError](err); !ok || ends.Last != renewed+1 || !ends.End.Equal(noon) {
+		if ends, ok := errors.AsType[*endsError](err); !ok || ends.Last != renewed+1 || !ends.End.Equal(noon) {
 			t.Errorf("way %d, a minute after its end: %v", i, err)
 		}
 	}

@@ -94,8 +94,8 @@ func (s Spec) backup() anyBackup {
 	return f
 }
 
-// HasDatabase reports whether a folder can be read as [Spec.Path]: it is a data directory, or has one snapshot.
-func HasDatabase(dir string) bool {
+// hasDatabase reports whether a folder can be read as [Spec.Path]: it is a data directory, or has one snapshot.
+func hasDatabase(dir string) bool {
 	_, err := os.Stat(snapshot.MemberDir(dir))
 	return !errors.Is(err, fs.ErrNotExist) || Spec{Path: dir}.file().path != dir
 }

@@ -100,7 +100,7 @@ func (s Spec) findEnds(ctx context.Context, stretch *Stretch, from, to Moment) e
 		}
 		revision, end, err = s.revisionAt(ctx, stretch, m.at)
 		if err == nil && m.at.Sub(end) > leaseLag {
-			return 0, &EndsError{Backup: "the backup", Asked: m.at, End: end, Last: head}
+			return 0, &endsError{Backup: "the backup", Asked: m.at, End: end, Last: head}
 		}
 		return revision, err
 	}

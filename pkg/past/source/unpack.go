@@ -91,13 +91,13 @@ func (f file) bareWarning(u *unpacked) warning.Warning {
 		"and the newest writes may be only in its member's write-ahead log", f.path)
 }
 
-// PackedDirError means that a tar or zip file has a data directory, whose write-ahead log can't be read in there.
-type PackedDirError struct {
+// packedDirError means that a tar or zip file has a data directory, whose write-ahead log can't be read in there.
+type packedDirError struct {
 	Member string // the path of its folder member in that file
 }
 
-func (e *PackedDirError) Error() string {
+func (e *packedDirError) Error() string {
 	return fmt.Sprintf("it is a packed data directory (%q), and no snapshot: its newest writes are in its write-ahead log", e.Member)
 }
 
-func (e *PackedDirError) Unwrap() error { return snapshot.ErrNoChecksum }
+func (e *packedDirError) Unwrap() error { return snapshot.ErrNoChecksum }

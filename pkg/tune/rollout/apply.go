@@ -77,7 +77,7 @@ func (a *Apply) Plan(ctx context.Context) (plan Plan, err error) {
 		return plan, refusal
 	}
 	nodes.Full = Full(overview)
-	plan = Plan{Flags: a.Given, DryRun: a.DryRun, Members: Count(overview)}
+	plan = Plan{Flags: a.Given, DryRun: a.DryRun, Members: count(overview)}
 	switch unfinished := nodes.Unfinished(); {
 	case unfinished != nil && (len(a.Given) == 0 || maps.Equal(unfinished, a.Given)):
 		a.Notice("going on with an interrupted run, which sets " + unfinished.Describe())
@@ -94,23 +94,23 @@ func (a *Apply) Plan(ctx context.Context) (plan Plan, err error) {
 	if err := errors.Join(CheckRoom(plan.Flags, overview), CheckLimits(plan.Flags), nodes.Check(ctx, plan.Flags)); err != nil {
 		return plan, err
 	}
-	plan.Steps, err = NewPlan(nodes.Nodes, plan.Flags)
+	plan.Steps, err = newPlan(nodes.Nodes, plan.Flags)
 	if err != nil {
 		return plan, err
 	}
 	if refusal != nil && len(plan.Steps) > 0 {
 		return plan, refusal
 	}
-	if len(a.Given) > 0 && ShortensTimeout(nodes.Nodes, plan.Flags) {
+	if len(a.Given) > 0 && shortensTimeout(nodes.Nodes, plan.Flags) {
 		a.Warn(warning.Advisory("this shortens the election timeout, and the network was not measured. Below ten round trips, the members may keep electing leaders"))
 	}
 	plan.Saved = plan.Flags
 	if len(a.Given) == 0 { // only the user may choose a flag that breaks a later upgrade
-		plan.Saved = Lasting(plan.Flags)
+		plan.Saved = lasting(plan.Flags)
 	}
 	plan.Warnings = Risks(nodes.Nodes, overview, plan.Flags)
 	if quota, _ := plan.Flags.Quota(); a.OneNode {
-		plan.Remaining = slices.DeleteFunc(Lacking(quota, overview.Members), func(name string) bool { return name == nodes.Nodes[0].Member })
+		plan.Remaining = slices.DeleteFunc(lacking(quota, overview.Members), func(name string) bool { return name == nodes.Nodes[0].Member })
 	}
 	if len(plan.Remaining) > 0 {
 		return plan, nil
@@ -136,7 +136,7 @@ func (a *Apply) admit(ctx context.Context) (overview etcd.Overview, err error) {
 			return overview, err
 		}
 	}
-	if err := AdmitNodes(a.Nodes.Nodes); err != nil {
+	if err := admitNodes(a.Nodes.Nodes); err != nil {
 		return overview, err
 	}
 	overview, err = a.Observe(ctx) // a member that has just restarted may not answer yet: the nodes say who is healthy
@@ -144,9 +144,9 @@ func (a *Apply) admit(ctx context.Context) (overview etcd.Overview, err error) {
 		return overview, err
 	}
 	if a.OneNode {
-		return overview, AdmitOne(overview, a.Force)
+		return overview, admitOne(overview, a.Force)
 	}
-	return overview, Admit(a.Nodes.Nodes, overview, a.Force)
+	return overview, admit(a.Nodes.Nodes, overview, a.Force)
 }
 
 // survivesKubernetes reports whether the plan is carried out although no API server may work.
@@ -160,7 +160,7 @@ func (a *Apply) remember(ctx context.Context, flags Flags, dryRun bool) (changed
 	if a.ConfigMaps == nil {
 		return a.Nodes.Remember(ctx, flags, dryRun)
 	}
-	return Remember(ctx, a.ConfigMaps, flags, dryRun)
+	return remember(ctx, a.ConfigMaps, flags, dryRun)
 }
 
 // Run calls confirm, restarts the members, clears the alarm, and updates kubeadm's configuration. plan then has what was done.
@@ -216,7 +216,7 @@ func (a *Apply) finish(ctx context.Context, plan *Plan) error {
 	var err error
 	node.Patience{Limit: comeback, Quiet: comeback / 6, Notice: a.Nodes.notice}.Reconnect(ctx, "the API server", func() bool {
 		_, err = a.remember(ctx, plan.Saved, false)
-		return !MayPass(err)
+		return !mayPass(err)
 	})
 	switch {
 	case err == nil || ctx.Err() != nil:

@@ -1,6 +1,6 @@
 // Package rollout changes flags of etcd on all members of a kubeadm cluster, one member at a time.
 //
-// The manifests on the nodes are its only state, besides the goal that each restarted node remembers. So [NewPlan] can
+// The manifests on the nodes are its only state, besides the goal that each restarted node remembers. So [newPlan] can
 // begin anywhere, and a run that was interrupted goes on. A node restarts its member by itself, in a process that
 // outlives the caller, and puts the old manifest back if the member doesn't come back: the caller may have lost the API
 // server with that member. [Serve] is the nodes' side.

@@ -27,9 +27,9 @@ const (
 	configKey = "ClusterConfiguration"
 )
 
-// Remember sets and removes flags in kubeadm's ClusterConfiguration, and reports whether that changes it. With dryRun, it only asks
+// remember sets and removes flags in kubeadm's ClusterConfiguration, and reports whether that changes it. With dryRun, it only asks
 // the API server whether it may.
-func Remember(ctx context.Context, client coreclient.ConfigMapsGetter, flags Flags, dryRun bool) (changed bool, err error) {
+func remember(ctx context.Context, client coreclient.ConfigMapsGetter, flags Flags, dryRun bool) (changed bool, err error) {
 	configMaps, options := client.ConfigMaps(metav1.NamespaceSystem), metav1.UpdateOptions{}
 	if dryRun {
 		options.DryRun = []string{metav1.DryRunAll}
@@ -88,14 +88,14 @@ func KubeadmWrites(name string) bool {
 // errAPIAway means that a node's API server doesn't work at the moment.
 var errAPIAway = errors.New("no API server works")
 
-// remembrance is the result of [Remember] on a node.
+// remembrance is the result of [remember] on a node.
 type remembrance struct {
 	Changed bool
 	Failure string
 	MayPass bool
 }
 
-// Remember is [Remember] for a caller without a kubeconfig. It tries one node after the other.
+// Remember is [remember] for a caller without a kubeconfig. It tries one node after the other.
 func (r *Rollout) Remember(ctx context.Context, flags Flags, dryRun bool) (changed bool, err error) {
 	for _, n := range r.Nodes {
 		if err := r.ask(ctx, n, request{Remember: flags, DryRun: dryRun}, patience); err != nil {
@@ -125,9 +125,9 @@ func rememberHere(ctx context.Context, n *nodecheck.Node, flags Flags, dryRun bo
 	if err != nil {
 		return remembrance{Failure: err.Error()}
 	}
-	changed, err := Remember(ctx, client, flags, dryRun)
+	changed, err := remember(ctx, client, flags, dryRun)
 	if err != nil {
-		return remembrance{Failure: err.Error(), MayPass: MayPass(err)}
+		return remembrance{Failure: err.Error(), MayPass: mayPass(err)}
 	}
 	return remembrance{Changed: changed}
 }

@@ -57,8 +57,8 @@ type Step struct {
 	Edit
 }
 
-// AdmitNodes returns an error if a node's member doesn't work, or would not start again.
-func AdmitNodes(nodes []*Node) error {
+// admitNodes returns an error if a node's member doesn't work, or would not start again.
+func admitNodes(nodes []*Node) error {
 	for _, n := range nodes {
 		if len(n.Obstacles) > 0 {
 			return &nodecheck.ObstacleError{Obstacles: n.Obstacles}
@@ -70,22 +70,22 @@ func AdmitNodes(nodes []*Node) error {
 	return allHealthy(nodes)
 }
 
-// Admit returns an error unless the nodes are those of all members, and etcd can lose one of them. force allows a single
+// admit returns an error unless the nodes are those of all members, and etcd can lose one of them. force allows a single
 // member.
-func Admit(nodes []*Node, o etcd.Overview, force bool) error {
+func admit(nodes []*Node, o etcd.Overview, force bool) error {
 	for _, m := range o.Members {
 		if m.Member != nil && !slices.ContainsFunc(nodes, func(n *Node) bool { return n.Member == m.Name }) {
 			return fmt.Errorf("%w: that of %s was not reached", ErrNodes, m.Name)
 		}
 	}
-	if Count(o) > 0 && Count(o) != len(nodes) {
-		return fmt.Errorf("%w: etcd lists %s, but it runs on %s", ErrNodes, etcd.Count(Count(o), "member"), etcd.Count(len(nodes), "node"))
+	if count(o) > 0 && count(o) != len(nodes) {
+		return fmt.Errorf("%w: etcd lists %s, but it runs on %s", ErrNodes, etcd.Count(count(o), "member"), etcd.Count(len(nodes), "node"))
 	}
 	return canSpare(o, force)
 }
 
-// AdmitOne is [Admit] for a restart on one node, from which the other nodes can't be asked.
-func AdmitOne(o etcd.Overview, force bool) error {
+// admitOne is [admit] for a restart on one node, from which the other nodes can't be asked.
+func admitOne(o etcd.Overview, force bool) error {
 	for _, m := range o.Members {
 		if m.Member != nil && !m.Healthy {
 			return fmt.Errorf("%w: etcd doesn't work on %s", ErrUnhealthy, m.Name)
@@ -94,8 +94,8 @@ func AdmitOne(o etcd.Overview, force bool) error {
 	return canSpare(o, force)
 }
 
-// Count returns the number of members. Several nodes may lead to the same one.
-func Count(o etcd.Overview) int {
+// count returns the number of members. Several nodes may lead to the same one.
+func count(o etcd.Overview) int {
 	names := map[string]bool{}
 	for _, m := range o.Members {
 		if m.Member != nil {
@@ -122,7 +122,7 @@ func canSpare(o etcd.Overview, force bool) error {
 			return fmt.Errorf("%w: %s has the alarm CORRUPT", ErrUnhealthy, m.Name)
 		}
 	}
-	switch members := Count(o); {
+	switch members := count(o); {
 	case members == 0 && len(o.Members) > 0 && o.Members[0].Error != "":
 		return fmt.Errorf("%w: no member answers (%s: %s)", ErrUnhealthy, o.Members[0].Name, o.Members[0].Error)
 	case members == 0:
@@ -162,17 +162,17 @@ func CheckLimits(goal Flags) error {
 	return nil
 }
 
-// ShortensTimeout reports whether a member would wait less long for its leader with the goal.
-func ShortensTimeout(nodes []*Node, goal Flags) bool {
+// shortensTimeout reports whether a member would wait less long for its leader with the goal.
+func shortensTimeout(nodes []*Node, goal Flags) bool {
 	return slices.ContainsFunc(nodes, func(n *Node) bool {
 		now, want, err := timings(n.Manifest, goal)
 		return err == nil && want.Election < now.Election
 	})
 }
 
-// NewPlan returns the restarts that give all members the goal, with the leader last in each pass. A member gets all other
+// newPlan returns the restarts that give all members the goal, with the leader last in each pass. A member gets all other
 // flags with its first restart.
-func NewPlan(nodes []*Node, goal Flags) (steps []Step, err error) {
+func newPlan(nodes []*Node, goal Flags) (steps []Step, err error) {
 	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b *Node) int {
 		return cmp.Or(parallel.FalseFirst(a.Leads, b.Leads), strings.Compare(a.Member, b.Member))
 	})

@@ -21,17 +21,17 @@ const noSpace = "NOSPACE"
 // ErrNoWrite means that all members have the new quota, and that etcd was not seen to take a write.
 var ErrNoWrite = hint.New("all members have the new quota, but etcd takes no write", hint.Cause.Say("see what is wrong: %s", hint.SeeStatus))
 
-// QuotaError is [ErrValue] for a goal with which etcd would be full.
-type QuotaError struct {
+// quotaError is [ErrValue] for a goal with which etcd would be full.
+type quotaError struct {
 	Enough string // a setting that leaves room, such as quota-backend-bytes=4GiB
 	reason string
 }
 
-func (e *QuotaError) Error() string { return e.reason }
-func (e *QuotaError) Unwrap() error { return ErrValue }
+func (e *quotaError) Error() string { return e.reason }
+func (e *quotaError) Unwrap() error { return ErrValue }
 
 // Hint implements [hint.Error].
-func (e *QuotaError) Hint() hint.Hint {
+func (e *quotaError) Hint() hint.Hint {
 	return hint.Cause.Say("nothing was changed; choose a quota with room to grow: %s", rerun.Set("--set", rerun.From(&e.Enough)).Without("--unset"))
 }
 
@@ -47,7 +47,7 @@ func (f Flags) Quota() (quota int64, set bool) {
 	return cmp.Or(quota, etcd.DefaultQuota), err == nil || f.removes(quotaFlag)
 }
 
-// CheckRoom returns a [QuotaError] if etcd would be full with the goal, or soon after.
+// CheckRoom returns a [quotaError] if etcd would be full with the goal, or soon after.
 func CheckRoom(goal Flags, o etcd.Overview) error {
 	var largest int64
 	for _, m := range o.Members {
@@ -55,7 +55,7 @@ func CheckRoom(goal Flags, o etcd.Overview) error {
 			largest = max(largest, m.Status.DBSize)
 		}
 	}
-	refusal := &QuotaError{Enough: fmt.Sprintf("%s=%dGiB", quotaFlag, restore.QuotaNeeded(largest)>>30)}
+	refusal := &quotaError{Enough: fmt.Sprintf("%s=%dGiB", quotaFlag, restore.QuotaNeeded(largest)>>30)}
 	switch quota, set := goal.Quota(); {
 	case !set && Full(o):
 		refusal.reason = "etcd is full, so its quota must be raised first"
@@ -67,8 +67,8 @@ func CheckRoom(goal Flags, o etcd.Overview) error {
 	return refusal
 }
 
-// Lacking returns the members that are not known to run with a quota.
-func Lacking(quota int64, members []etcd.MemberView) (names []string) {
+// lacking returns the members that are not known to run with a quota.
+func lacking(quota int64, members []etcd.MemberView) (names []string) {
 	for _, m := range members {
 		if m.Member != nil && m.Quota != quota && (m.Quota >= 0 || quota >= 0) {
 			names = append(names, m.Name)

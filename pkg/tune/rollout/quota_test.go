@@ -34,7 +34,7 @@ func TestReopen(t *testing.T) {
 func TestCheckRoomNamesAQuotaThatItAccepts(t *testing.T) {
 	for _, size := range []int64{2 << 20, 2<<30 + 1, 3 << 30, 8 << 30} {
 		o := etcd.Overview{Members: []etcd.MemberView{{Status: &etcd.Status{DBSize: size}}}}
-		refusal, ok := errors.AsType[*QuotaError](CheckRoom(Flags{quotaFlag: "1048576"}, o))
+		refusal, ok := errors.AsType[*quotaError](CheckRoom(Flags{quotaFlag: "1048576"}, o))
 		if !ok {
 			t.Fatalf("a database of %d bytes fits into 1 MiB", size)
 		}
@@ -50,7 +50,7 @@ func TestLackingCountsAnUnknownQuota(t *testing.T) {
 	for i := range members {
 		members[i].Member = &etcd.Member{}
 	}
-	if got := Lacking(8, members); !slices.Equal(got, []string{"old", "unknown"}) {
+	if got := lacking(8, members); !slices.Equal(got, []string{"old", "unknown"}) {
 		t.Errorf("got %q", got)
 	}
 }

@@ -26,7 +26,7 @@ func checkReleasedState(t *testing.T, release string, full bool) {
 		}
 		var job Job
 		promises.DecodeWhole(t, stored, &job)
-		if before, err := os.ReadFile(filepath.Join(root, OldManifest)); err != nil || string(before) != job.Before {
+		if before, err := os.ReadFile(filepath.Join(root, oldManifest)); err != nil || string(before) != job.Before {
 			t.Errorf("%s: the old manifest is %q: %v", name, before, err)
 		}
 		r := &Rollout{Nodes: []*Node{{State: State{Member: "node0", Job: &job}}}}

@@ -18,8 +18,8 @@ const newestRelease tune.Minor = 7
 // every version. The level is critical if that version is released.
 func Obsolete(flags Flags) []tune.Removal { return tune.Lint(flags.settings(), newestRelease) }
 
-// Lasting returns the flags without those that are [Obsolete].
-func Lasting(flags Flags) Flags {
+// lasting returns the flags without those that are [Obsolete].
+func lasting(flags Flags) Flags {
 	flags = maps.Clone(flags)
 	for _, r := range Obsolete(flags) {
 		delete(flags, r.Flag)

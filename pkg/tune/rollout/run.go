@@ -40,7 +40,7 @@ const (
 // ErrUnreached means that a node doesn't answer. It may still be restarting its member.
 var ErrUnreached = hint.New("a control plane node can't be reached",
 	hint.Cause.Say("the node finishes its restart by itself; when it can be reached, go on: %s", rerun.Same()).
-		And("if the node was restarted, and its etcd doesn't work, run there: cp %s /etc/kubernetes/manifests/etcd.yaml", command.Quote(OldManifest)))
+		And("if the node was restarted, and its etcd doesn't work, run there: cp %s /etc/kubernetes/manifests/etcd.yaml", command.Quote(oldManifest)))
 
 // Node is a control plane node, as it was at the last look.
 type Node struct {
@@ -73,7 +73,7 @@ func Open(ctx context.Context, targets []node.Target, program *node.Binary, noti
 	// The API server may fail meanwhile, if an interrupted run is still restarting its member.
 	node.Patience{Limit: patience, Notice: notice}.Reconnect(ctx, "the nodes", func() bool {
 		err = errors.Join(program.Install(ctx, targets, program.Path(), notice, func(int) error { return nil })...)
-		return !MayPass(err)
+		return !mayPass(err)
 	})
 	if err != nil {
 		return nil, err
@@ -81,8 +81,8 @@ func Open(ctx context.Context, targets []node.Target, program *node.Binary, noti
 	return r, r.begin(ctx)
 }
 
-// MayPass reports whether an error is one of those that an API server causes while its etcd is away.
-func MayPass(err error) bool {
+// mayPass reports whether an error is one of those that an API server causes while its etcd is away.
+func mayPass(err error) bool {
 	if status, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		return status.ErrStatus.Code >= http.StatusInternalServerError || status.ErrStatus.Code == http.StatusTooManyRequests
 	}
@@ -113,7 +113,7 @@ func (r *Rollout) begin(ctx context.Context) error {
 }
 
 // BelongTo returns an error if a node doesn't run one of these pods. The names of members repeat in other clusters.
-// Kubernetes may lack pods, because a full etcd can't store those of restarted members. One node is then enough: [Admit]
+// Kubernetes may lack pods, because a full etcd can't store those of restarted members. One node is then enough: [admit]
 // compares the others with it.
 func (r *Rollout) BelongTo(pods []discover.Pod) error {
 	runsOne := func(n *Node) bool {
@@ -255,7 +255,7 @@ func (r *Rollout) Run(ctx context.Context, goal Flags, giveUpAfter time.Duration
 		if last != nil && slices.ContainsFunc(r.Nodes, func(n *Node) bool { return n.Job != nil && n.Job.ID == last.ID }) {
 			done = append(done, step)
 		}
-		steps, err := NewPlan(r.Nodes, goal)
+		steps, err := newPlan(r.Nodes, goal)
 		if err != nil || len(steps) == 0 {
 			return done, err
 		}

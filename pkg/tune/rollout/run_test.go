@@ -121,7 +121,7 @@ func TestRun(t *testing.T) {
 	} {
 		p := newPlane(test.from...)
 		ctx, r := p.open(t)
-		shown, _ := NewPlan(r.Nodes, test.goal)
+		shown, _ := newPlan(r.Nodes, test.goal)
 		done, err := r.Run(ctx, test.goal, time.Minute)
 		if got := strings.Join(p.restarted, " "); err != nil || got != test.want || len(done) != len(shown) {
 			t.Errorf("%v: restarted %q of %d that were shown, want %q: %v", test.goal, got, len(shown), test.want, err)
@@ -204,7 +204,7 @@ func TestRefusals(t *testing.T) {
 		members = append(members, etcd.MemberView{Name: n.Member, Member: &etcd.Member{}, Status: &etcd.Status{DBSize: 3 << 30, ClusterID: 1}})
 	}
 	learner := append(slices.Clone(members[:2]), etcd.MemberView{Name: "node2", Member: &etcd.Member{Learner: true}})
-	if !ShortensTimeout(r.Nodes, Flags{electionFlag: "999"}) || ShortensTimeout(r.Nodes, Flags{electionFlag: "1000", heartbeatFlag: "50"}) {
+	if !shortensTimeout(r.Nodes, Flags{electionFlag: "999"}) || shortensTimeout(r.Nodes, Flags{electionFlag: "1000", heartbeatFlag: "50"}) {
 		t.Error("only a lower election timeout is shorter")
 	}
 	of := func(members []etcd.MemberView) etcd.Overview { return etcd.Overview{Members: members} }
@@ -212,27 +212,27 @@ func TestRefusals(t *testing.T) {
 		return etcd.Overview{Members: members, Alarms: []etcd.Alarm{{Type: noSpace}}}
 	}
 	foreign := append(slices.Clone(members[:2]), etcd.MemberView{Name: "node2", Member: &etcd.Member{}, Status: &etcd.Status{ClusterID: 2}})
-	plan := func(goal Flags) error { _, err := NewPlan(r.Nodes, goal); return err }
+	plan := func(goal Flags) error { _, err := newPlan(r.Nodes, goal); return err }
 	for name, test := range map[string]struct{ got, want error }{
-		"three":                       {Admit(r.Nodes, of(members), false), nil},
-		"two":                         {Admit(r.Nodes[:2], of(members[:2]), true), ErrNoSpare},
-		"one":                         {Admit(r.Nodes[:1], of(members[:1]), false), ErrSingle},
-		"one, by force":               {Admit(r.Nodes[:1], of(members[:1]), true), nil},
-		"a member has no node":        {Admit(r.Nodes[:1], of(members), true), ErrNodes},
-		"no list":                     {Admit(r.Nodes, of(nil), true), ErrUnhealthy},
-		"a learner":                   {Admit(r.Nodes, of(learner), true), ErrUnhealthy},
+		"three":                       {admit(r.Nodes, of(members), false), nil},
+		"two":                         {admit(r.Nodes[:2], of(members[:2]), true), ErrNoSpare},
+		"one":                         {admit(r.Nodes[:1], of(members[:1]), false), ErrSingle},
+		"one, by force":               {admit(r.Nodes[:1], of(members[:1]), true), nil},
+		"a member has no node":        {admit(r.Nodes[:1], of(members), true), ErrNodes},
+		"no list":                     {admit(r.Nodes, of(nil), true), ErrUnhealthy},
+		"a learner":                   {admit(r.Nodes, of(learner), true), ErrUnhealthy},
 		"a large quota":               {CheckRoom(Flags{quotaFlag: "4294967296"}, of(members)), nil},
 		"no quota":                    {CheckRoom(Flags{"a": "b"}, of(members)), nil},
 		"a small quota":               {CheckRoom(Flags{quotaFlag: "8"}, of(members)), ErrValue},
 		"the default quota":           {CheckRoom(Flags{quotaFlag: "0"}, of(members)), ErrValue},
 		"small requests":              {CheckLimits(Flags{"max-request-bytes": "10"}), ErrValue},
-		"a forced cluster":            {AdmitNodes([]*Node{{State: State{Obstacles: []nodecheck.Obstacle{{Kind: nodecheck.ForcedKind}}}}}), nodecheck.ErrRefused},
-		"a script":                    {AdmitNodes([]*Node{{State: State{Member: "node0", Manifest: "kind: Pod\nspec: {containers: [{command: [sh, -c, etcd]}]}"}}}), ErrManifest},
-		"one that is full":            {Admit(r.Nodes[:1], full(members[:1]), false), nil},
-		"two that are full":           {Admit(r.Nodes[:2], full(members[:2]), false), nil},
-		"another cluster's node":      {Admit(r.Nodes, of(foreign), false), ErrNodes},
-		"nodes that ask one member":   {Admit(r.Nodes, of(append(members[:1:1], members...)), false), nil},
-		"on a node, with others down": {AdmitOne(of(members), false), ErrUnhealthy},
+		"a forced cluster":            {admitNodes([]*Node{{State: State{Obstacles: []nodecheck.Obstacle{{Kind: nodecheck.ForcedKind}}}}}), nodecheck.ErrRefused},
+		"a script":                    {admitNodes([]*Node{{State: State{Member: "node0", Manifest: "kind: Pod\nspec: {containers: [{command: [sh, -c, etcd]}]}"}}}), ErrManifest},
+		"one that is full":            {admit(r.Nodes[:1], full(members[:1]), false), nil},
+		"two that are full":           {admit(r.Nodes[:2], full(members[:2]), false), nil},
+		"another cluster's node":      {admit(r.Nodes, of(foreign), false), ErrNodes},
+		"nodes that ask one member":   {admit(r.Nodes, of(append(members[:1:1], members...)), false), nil},
+		"on a node, with others down": {admitOne(of(members), false), ErrUnhealthy},
 		"full, and another flag":      {CheckRoom(Flags{"a": "b"}, full(members)), ErrValue},
 		"full, and no limit":          {CheckRoom(Flags{quotaFlag: "-1"}, full(members)), nil},
 		"a long heartbeat":            {plan(Flags{heartbeatFlag: "300"}), ErrValue},

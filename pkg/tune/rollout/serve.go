@@ -22,8 +22,8 @@ const (
 )
 
 const (
-	// OldManifest is where a node keeps etcd's manifest from before its last job, for a person.
-	OldManifest = node.Home + "/etcd.yaml.before"
+	// oldManifest is where a node keeps etcd's manifest from before its last job, for a person.
+	oldManifest = node.Home + "/etcd.yaml.before"
 
 	jobFile = node.Home + "/rollout.json"
 	// serving is held while a request is answered.
@@ -120,7 +120,7 @@ func serve(ctx context.Context, r request, recovers nodecheck.RecoveryTest) (s S
 		return s, errors.New("something else is changing " + s.File)
 	default:
 		s.Job, r.Start.Answered, r.Start.Received = r.Start, s.Answers, time.Now()
-		if err = node.WriteFile(OldManifest, s.Manifest); err == nil {
+		if err = node.WriteFile(oldManifest, s.Manifest); err == nil {
 			err = saveJob(s.Job)
 		}
 	}

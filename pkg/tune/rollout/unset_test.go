@@ -89,8 +89,8 @@ func TestRemoveFromKubeadm(t *testing.T) {
 			flag    string
 			changes bool
 			left    Flags
-		}{{hashCheck, true, Lasting(saved)}, {hashCheck, false, Flags{"a": "b"}}, {"a", true, nil}, {"a", false, nil}} {
-			changed, err := Remember(t.Context(), client, Flags{step.flag: ""}, false)
+		}{{hashCheck, true, lasting(saved)}, {hashCheck, false, Flags{"a": "b"}}, {"a", true, nil}, {"a", false, nil}} {
+			changed, err := remember(t.Context(), client, Flags{step.flag: ""}, false)
 			if left, readErr := Saved(t.Context(), client); err != nil || readErr != nil || changed != step.changes || !maps.Equal(left, step.left) {
 				t.Errorf("%s without %s: %t, %v, %v, %v", version, step.flag, changed, left, err, readErr)
 			}
