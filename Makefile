@@ -82,8 +82,9 @@ life: ## do ten ordinary things in a row to a real cluster; needs root on Debian
 vet: ## run go vet, also on the tests that make test leaves out
 	go vet -tags $(TAGS) ./...
 
-lint: ## run test/newcode on the code after 29df98e8, and golangci-lint; needs micromamba (with NEW_SINCE=COMMIT, only on newer code)
+lint: ## run test/newcode on the code after 29df98e8, deadcode and golangci-lint; needs micromamba (with NEW_SINCE=COMMIT, only on newer code)
 	go run ./test/newcode 29df98e8
+	go run ./test/deadcode
 	linter=$$(go run ./test/lint) && "$$linter" run --build-tags $(TAGS) $(if $(NEW_SINCE),--new-from-rev '$(NEW_SINCE)') ./...
 
 bench: build test-cluster-tool ## measure the binary's size and speed, and compare it with kubectl port-forward and etcdctl
