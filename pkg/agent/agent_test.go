@@ -75,7 +75,8 @@ func TestDaemonSetWithoutAFolder(t *testing.T) {
 func TestDaemonSetSigning(t *testing.T) {
 	pod := DaemonSet(Options{SignKey: "writer"}).Spec.Template.Spec
 	volume, mount := pod.Volumes[4], pod.Containers[0].VolumeMounts[4]
-	if volume.Secret == nil || volume.Secret.SecretName != "writer" || mount.Name != volume.Name || mount.MountPath != keyDir || !mount.ReadOnly {
+	mounted := mount.Name == volume.Name && mount.MountPath == keyDir && mount.ReadOnly
+	if volume.Secret == nil || volume.Secret.SecretName != "writer" || !mounted {
 		t.Errorf("the key is %+v, mounted as %+v", volume, mount)
 	}
 	if args := strings.Join(pod.Containers[0].Args, " "); !strings.HasSuffix(args, "--sign-key /writer-key/sign-key") {

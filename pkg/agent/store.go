@@ -123,7 +123,9 @@ func (in *Installer) login(ctx context.Context, r StoreRequest, s *Store) (login
 		login, err = ownLogin(ctx, r)
 		s.Credentials = login.Env
 	}
-	if end := tokenEnd(login.Env); err == nil && r.Location.Scheme() == "azblob" && !end.IsZero() && time.Until(end) < 24*time.Hour {
+	end := tokenEnd(login.Env)
+	endsSoon := !end.IsZero() && time.Until(end) < 24*time.Hour
+	if err == nil && r.Location.Scheme() == "azblob" && endsSoon {
 		err = fmt.Errorf("%w: the SAS token ends at %s", ErrExpiringKeys, end.UTC().Format(time.RFC3339))
 	}
 	return login, err

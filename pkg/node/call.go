@@ -166,7 +166,9 @@ func (c Call[Q, A]) Serve(ctx context.Context, in io.Reader, out io.Writer, do f
 }
 
 // Stream is [Call.Serve] for [Call.Send] and [Call.Follow]. do may read the data, and sends its answers itself.
-func (c Call[Q, A]) Stream(ctx context.Context, in io.Reader, out io.Writer, do func(ctx context.Context, q Q, data io.Reader, send func(A) error) error) error {
+func (c Call[Q, A]) Stream(
+	ctx context.Context, in io.Reader, out io.Writer, do func(ctx context.Context, q Q, data io.Reader, send func(A) error) error,
+) error {
 	own, input := c.mark(), bufio.NewReader(in)
 	write := func(a answer[A]) error {
 		text, err := json.Marshal(a)

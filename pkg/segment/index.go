@@ -138,7 +138,8 @@ type IndexRange struct{ First, Last Revision }
 // must end at the revision last.
 func Unchanged(index []byte, last Revision, key KeyHash) (head IndexHead, ranges []IndexRange, err error) {
 	line, entries, _ := bytes.Cut(index, []byte("\n"))
-	if len(line) > maxHead || json.Unmarshal(line, &head) != nil || head.Version != version || len(head.Lengths) > maxIndexParts || head.First < 1 {
+	parsed := len(line) <= maxHead && json.Unmarshal(line, &head) == nil && head.Version == version
+	if !parsed || len(head.Lengths) > maxIndexParts || head.First < 1 {
 		return head, nil, fmt.Errorf("%w: its first line", errInvalid)
 	}
 	changed, err := partsOf(entries, key)

@@ -198,6 +198,7 @@ func TestFailureAfterAnotherGoal(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
+	const scripted = "kind: Pod\nspec: {containers: [{command: [sh, -c, etcd]}]}"
 	_, r := newPlane().open(t)
 	var members []etcd.MemberView
 	for _, n := range r.Nodes {
@@ -227,7 +228,7 @@ func TestRefusals(t *testing.T) {
 		"the default quota":           {CheckRoom(Flags{quotaFlag: "0"}, of(members)), ErrValue},
 		"small requests":              {CheckLimits(Flags{"max-request-bytes": "10"}), ErrValue},
 		"a forced cluster":            {admitNodes([]*Node{{State: State{Obstacles: []nodecheck.Obstacle{{Kind: nodecheck.ForcedKind}}}}}), nodecheck.ErrRefused},
-		"a script":                    {admitNodes([]*Node{{State: State{Member: "node0", Manifest: "kind: Pod\nspec: {containers: [{command: [sh, -c, etcd]}]}"}}}), ErrManifest},
+		"a script":                    {admitNodes([]*Node{{State: State{Member: "node0", Manifest: scripted}}}), ErrManifest},
 		"one that is full":            {admit(r.Nodes[:1], full(members[:1]), false), nil},
 		"two that are full":           {admit(r.Nodes[:2], full(members[:2]), false), nil},
 		"another cluster's node":      {admit(r.Nodes, of(foreign), false), ErrNodes},
