@@ -92,7 +92,7 @@ func installCompletion(dir string) (path string, err error) {
 	path, content := completionScript(filepath.Join(dir, completionName), runtime.GOOS)
 	switch old, err := os.ReadFile(path); {
 	case err == nil && !strings.Contains(string(old), cli.BinaryName+" __complete"):
-		return "", cli.WithHint(fmt.Errorf("write %s: there is another program of that name", path), "choose another folder: %s", rerun.Set("--dir", rerun.Dir))
+		return "", command.WithHint(fmt.Errorf("write %s: there is another program of that name", path), "choose another folder: %s", rerun.Set("--dir", rerun.Dir))
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("write %s: %w", path, err)
 	}

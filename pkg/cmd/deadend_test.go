@@ -82,7 +82,7 @@ func TestNoHintIsADeadEnd(t *testing.T) {
 
 func TestDeadEndsAreLeftOut(t *testing.T) {
 	t.Parallel()
-	own := func(format string, values ...any) error { return cli.WithHint(relay.ErrClosed, format, values...) }
+	own := func(format string, values ...any) error { return command.WithHint(relay.ErrClosed, format, values...) }
 	for _, test := range []struct {
 		typed string
 		err   error

@@ -176,7 +176,7 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 	}
 	files, _ := agent.SharedCertificate(cluster, o.node)
 	if files == nil {
-		return agent.Options{}, id, cli.WithHint(fmt.Errorf("no client certificate of etcd %s is known on its nodes", cluster.Name),
+		return agent.Options{}, id, command.WithHint(fmt.Errorf("no client certificate of etcd %s is known on its nodes", cluster.Name),
 			"run the backup elsewhere: %s", command.New(command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h",
 				"--endpoints", "URL,URL", "--cacert", "FILE", "--cert", "FILE", "--key", "FILE"))
 	}

@@ -64,7 +64,7 @@ func (o *agentOptions) runDefrag(ctx context.Context, flags *pflag.FlagSet, args
 	}
 	files, _ := agent.SharedCertificate(cluster, o.node)
 	if files == nil {
-		return cli.WithHint(fmt.Errorf("no client certificate of etcd %s is known on its nodes", cluster.Name),
+		return command.WithHint(fmt.Errorf("no client certificate of etcd %s is known on its nodes", cluster.Name),
 			"run it elsewhere on a schedule: %s", command.New(command.Nothing, "defrag", "--auto", "--yes",
 				"--endpoints", "URL,URL", "--cacert", "FILE", "--cert", "FILE", "--key", "FILE"))
 	}
@@ -76,7 +76,8 @@ func (o *agentOptions) runDefrag(ctx context.Context, flags *pflag.FlagSet, args
 
 func refuseOwnedDefrag(cluster discover.Cluster) error {
 	if owner := cluster.Owner; owner.Managed && !distro.Of(cluster.Distro).AllowsUpkeep() {
-		return cli.WithHint(fmt.Errorf("%s manages etcd %q: use its own procedure to defragment it", owner.Kind, cluster.Name), "%s", cmp.Or(owner.Upkeep, owner.Advice))
+		return command.WithHint(fmt.Errorf("%s manages etcd %q: use its own procedure to defragment it", owner.Kind, cluster.Name),
+			"%s", cmp.Or(owner.Upkeep, owner.Advice))
 	}
 	return nil
 }

@@ -245,7 +245,7 @@ func (o *installOptions) explainStore(err error) error {
 	case hints == nil:
 		return err
 	}
-	return cli.WithHints(fmt.Errorf("%w; nothing was changed", err), hints...)
+	return command.WithHints(fmt.Errorf("%w; nothing was changed", err), hints...)
 }
 
 // otherCredentials are the ways to give an agent credentials that are not the caller's.

@@ -213,7 +213,7 @@ func (k archiveKey) save(s *cli.Session) error {
 		return nil
 	}
 	if err := backupcmd.WriteKey(k.file, append(backupcmd.KeyFileText(k.fresh, time.Now()), k.archive.Comment()...)); err != nil {
-		return cli.WithHint(fmt.Errorf("save the private key: %w; nothing was changed", err), "choose another file: %s", rerun.Set("--identity", rerun.File))
+		return command.WithHint(fmt.Errorf("save the private key: %w; nothing was changed", err), "choose another file: %s", rerun.Set("--identity", rerun.File))
 	}
 	s.Noticef("saved the private key in %s", k.file)
 	return nil

@@ -216,7 +216,7 @@ func (o *manifestOptions) withoutInstalled(c discover.Cluster, cause error) erro
 	}
 	err := fmt.Errorf("it is not known whether agents are installed, so their settings may not be kept: %w", cause)
 	if len(hints) > 0 {
-		return cli.WithHints(err, hints...)
+		return command.WithHints(err, hints...)
 	}
 	o.Warn(warning.Advisory("%v", err))
 	return nil
@@ -231,10 +231,10 @@ func (o *agentOptions) checkClusterUID(ctx context.Context, k *connect.Kubernete
 	uid, err := k.UID(ctx)
 	switch {
 	case err != nil:
-		return cli.WithHint(fmt.Errorf("--cluster-uid can't be checked: read the namespace kube-system: %w", err),
+		return command.WithHint(fmt.Errorf("--cluster-uid can't be checked: read the namespace kube-system: %w", err),
 			"use a kubeconfig that may get it; or, to do without the check: %s", rerun.Without("--cluster-uid"))
 	case uid != wanted:
-		return cli.WithHint(fmt.Errorf("this is another cluster: its namespace kube-system has the UID %s, and --cluster-uid is %s", uid, wanted),
+		return command.WithHint(fmt.Errorf("this is another cluster: its namespace kube-system has the UID %s, and --cluster-uid is %s", uid, wanted),
 			"check the kubeconfig's context; to print the manifest for this cluster anyway: %s", rerun.Without("--cluster-uid"))
 	}
 	return nil

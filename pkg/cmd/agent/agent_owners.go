@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -28,7 +27,7 @@ func (o *agentOptions) respectGitOps(i agent.Installed) (warnings []warning.Warn
 	case o.force:
 		return []warning.Warning{warning.Advisory("%s has applied the agent, and undoes this change if it still manages it", tool)}, nil
 	}
-	return nil, cli.WithHints(fmt.Errorf("%s manages the agent %s/%s, and would undo this change", tool, i.Namespace, i.Name),
+	return nil, command.WithHints(fmt.Errorf("%s manages the agent %s/%s, and would undo this change", tool, i.Namespace, i.Name),
 		command.Textf("change or remove the agent in the repository that %s reads", tool),
 		command.Textf("if %s no longer manages it: %s", tool, rerun.Overrule(rerun.Owner)))
 }
@@ -42,7 +41,7 @@ func (o *installOptions) respectClusterAPI(site *agentSite, pods agent.Options) 
 	case !site.nodes.Replaced:
 		return nil
 	case pods.Image == "" && !o.force && site.installed.Options().Program == "":
-		return cli.WithHints(fmt.Errorf("%s, and the backup would stop then: new nodes have no copy of this program", replacesNodes),
+		return command.WithHints(fmt.Errorf("%s, and the backup would stop then: new nodes have no copy of this program", replacesNodes),
 			command.Textf("use an image that contains kubectl-etcd: %s", rerun.Set("--image", rerun.Image).Without("--program")),
 			command.Textf("or copy it anyway, and install again after each upgrade: %s", rerun.Overrule(rerun.Owner)))
 	case pods.Image == "":

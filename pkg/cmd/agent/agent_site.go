@@ -91,7 +91,7 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 // refuseDeployment returns [agent.ErrDeployment] with the steps that remove it.
 func refuseDeployment(namespace, name string) error {
 	namespace, name = command.Quote(namespace), command.Quote(name)
-	return cli.WithHints(agent.ErrDeployment,
+	return command.WithHints(agent.ErrDeployment,
 		command.Textf("note its archive, keys and rules, which a new agent needs: kubectl get deployment -n %s %s -o yaml", namespace, name),
 		command.Textf("then stop its backup: kubectl delete deployment -n %s %s", namespace, name))
 }
@@ -153,11 +153,11 @@ func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) 
 func (s *agentSite) explain(err error, flags command.Flags) error {
 	switch {
 	case errors.Is(err, relay.ErrNotStarted):
-		return cli.WithHint(err, "choose an image with cat and nsenter that the nodes can pull: %s", rerun.Set("--helper-image", rerun.Image))
+		return command.WithHint(err, "choose an image with cat and nsenter that the nodes can pull: %s", rerun.Set("--helper-image", rerun.Image))
 	case errors.Is(err, agent.ErrNotStarted), errors.Is(err, agent.ErrNotReadBack):
 		command.ReplaceFlags(&flags.Cluster, "program") // uninstall copies none
 		uninstall := command.Textf("%s", command.New(command.Kubernetes, "agent", "uninstall")).With(flags)
-		return cli.WithHints(err, command.Textf("read their logs: kubectl logs --prefix -n %s -l %s",
+		return command.WithHints(err, command.Textf("read their logs: kubectl logs --prefix -n %s -l %s",
 			command.Quote(s.installed.Namespace), command.Quote("app.kubernetes.io/instance="+s.installed.Name)),
 			command.Textf("the agents keep trying; fix the cause, then run this again: %s", rerun.Same()),
 			command.Textf("or remove them: %s", uninstall))

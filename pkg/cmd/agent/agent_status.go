@@ -47,7 +47,7 @@ func newAgentStatusCommand(s *cli.Session) *cobra.Command {
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := o.Target.Complete(nil); err != nil {
-				return cli.WithHints(err, command.Textf("on a control plane node, this shows its agent too: %s", command.New(command.Nothing, "status", "--on-node")))
+				return command.WithHints(err, command.Textf("on a control plane node, this shows its agent too: %s", command.New(command.Nothing, "status", "--on-node")))
 			}
 			return o.run(c.Context())
 		},
@@ -107,15 +107,15 @@ func (o *agentStatusOptions) proveAll(ctx context.Context, k *connect.Kubernetes
 		writer, writes := b.Writer()
 		switch {
 		case !writes:
-			return cli.WithHint(fmt.Errorf("only the writer can prove the backup, and none answers: %s", strings.Join(b.Reasons, "; ")), "see each agent: %s",
+			return command.WithHint(fmt.Errorf("only the writer can prove the backup, and none answers: %s", strings.Join(b.Reasons, "; ")), "see each agent: %s",
 				hint.SeeAgents)
 		case b.Proofs.Off:
-			return cli.WithHint(errors.New("the proof is turned off"), "turn it on: %s", command.New(command.Kubernetes, "agent", "install", "--prove-every", "24h"))
+			return command.WithHint(errors.New("the proof is turned off"), "turn it on: %s", command.New(command.Kubernetes, "agent", "install", "--prove-every", "24h"))
 		}
 		o.NoticeWrapped("waiting for the agent on %s to read the backup back; that takes about a minute for each GiB", writer.Node)
 		proof, err := writer.Prove(ctx, k.DialPod)
 		if err != nil {
-			return cli.WithHint(fmt.Errorf("prove the backup on %s: %w", writer.Node, err), "run this again: %s", rerun.Same())
+			return command.WithHint(fmt.Errorf("prove the backup on %s: %w", writer.Node, err), "run this again: %s", rerun.Same())
 		}
 		if proof.Outcome == agent.Skipped {
 			o.Warn(warning.Shortfall("the proof was skipped: %s; run this again when that is fixed", proof.Reason))

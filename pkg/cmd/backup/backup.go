@@ -191,7 +191,7 @@ func (o *Options) run(ctx context.Context) (err error) {
 // still reported as the cause, even if an earlier request was refused.
 func explainBackup(ctx context.Context, c *connect.Cluster, err error) error {
 	if errors.Is(err, etcd.ErrApart) && c.Node != nil && !c.Node.Remote {
-		return cli.WithHint(err, "back up only the data of this node: %s", rerun.Set("--from", rerun.From(&c.Members[0].Name)))
+		return command.WithHint(err, "back up only the data of this node: %s", rerun.Set("--from", rerun.From(&c.Members[0].Name)))
 	}
 	if !errors.Is(err, backup.ErrNoMember) {
 		return err
@@ -203,7 +203,7 @@ func explainBackup(ctx context.Context, c *connect.Cluster, err error) error {
 		} else if hints == nil {
 			hints = hint.Texts("find out why etcd does not run: crictl logs $(crictl ps -a --name etcd -q | head -1)")
 		}
-		err = cli.WithHints(err, hints...)
+		err = command.WithHints(err, hints...)
 	}
 	return cmp.Or(c.Refused(ctx), damagedSource(err))
 }
@@ -214,7 +214,7 @@ func damagedSource(err error) error {
 	if !errors.Is(err, snapshot.ErrDamaged) && !errors.Is(err, snapshot.ErrNotSnapshot) {
 		return err
 	}
-	return cli.WithHint(err, "nothing was saved, because this member's database is damaged. Back up another member: %s; their names: %s", hint.FromMember,
+	return command.WithHint(err, "nothing was saved, because this member's database is damaged. Back up another member: %s; their names: %s", hint.FromMember,
 		hint.SeeMembers)
 }
 

@@ -245,7 +245,8 @@ func (o *Options) ArchiveIdentity(ctx context.Context, etcdName string, k *conne
 	uid, err := k.UID(ctx)
 	switch {
 	case err != nil && id.Name == "":
-		return id, "", cli.WithHint(fmt.Errorf("read the namespace kube-system, whose UID tells clusters apart: %w", err), "choose a name for the archive: %s", rerun.Set("--archive-name", rerun.ArchiveName))
+		return id, "", command.WithHint(fmt.Errorf("read the namespace kube-system, whose UID tells clusters apart: %w", err),
+			"choose a name for the archive: %s", rerun.Set("--archive-name", rerun.ArchiveName))
 	case err != nil:
 		o.Noticef("note: the namespace kube-system can't be read, so only etcd's own IDs identify this cluster; nothing to do")
 		return id, o.uid, nil

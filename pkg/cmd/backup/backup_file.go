@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -23,11 +24,11 @@ func (o *Options) completeFile() (err error) {
 		return err
 	}
 	if cli.IsLocation(o.file) {
-		return cli.WithHint(errors.New("-f writes a file on this machine, and can't write to an address"),
+		return command.WithHint(errors.New("-f writes a file on this machine, and can't write to an address"),
 			"upload the file afterwards, or back up into an archive in the bucket: %s", rerun.Set("--archive", rerun.Location).Without("--file"))
 	}
 	if info, err := os.Stat(o.file); err == nil && info.IsDir() || strings.HasSuffix(o.file, "/") {
-		return cli.WithHint(fmt.Errorf("%s is a folder; nothing was saved", o.file),
+		return command.WithHint(fmt.Errorf("%s is a folder; nothing was saved", o.file),
 			"name a file in it; or change to that folder, and let the command name the file: %s", rerun.Without("--file", o.file))
 	}
 	if o.Getenv(cli.SignKeyEnv) != "" {

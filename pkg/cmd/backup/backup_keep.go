@@ -6,6 +6,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -30,8 +31,8 @@ func (o *Options) finishPruning(p *backup.Pruned) (warnings []warning.Warning, e
 	cause := hinted
 	if errors.As(cause, new(*cli.UsageError)) { // its exit code would say that nothing was done
 		cause = errors.New(cause.Error())
-		if usage, ok := errors.AsType[*cli.HintedError](hinted); ok {
-			cause = cli.WithHints(cause, usage.Hints...)
+		if usage, ok := errors.AsType[*command.HintedError](hinted); ok {
+			cause = command.WithHints(cause, usage.Hints...)
 		}
 	}
 	return append(p.Warnings, warning.Shortfall("not all old backups were deleted")), fmt.Errorf("the backup is saved, but old ones can't be deleted: %w", cause)

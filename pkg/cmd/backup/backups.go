@@ -178,9 +178,9 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 			empty = fmt.Errorf("archive %s has the files of %s, but no backup of etcd: %w", command.Quote(a.Location()), etcd.Count(len(nodes), "node"), store.ErrNotFound)
 		}
 		if spec.Archive.Found() {
-			return cli.WithHints(empty, source.NoBackupYet...)
+			return command.WithHints(empty, source.NoBackupYet...)
 		}
-		return cli.WithHint(empty, "take a first backup: %s", hint.TakeBase)
+		return command.WithHint(empty, "take a first backup: %s", hint.TakeBase)
 	}
 	result := cli.ListOf("ArchiveTimeline", list, func(h history) string { return string(h.ID) })
 	err = o.Print(result, func(s *render.Screen) {

@@ -65,7 +65,7 @@ func (o *backupsOptions) runOnNode() error {
 }
 
 func noSnapshots(set source.NativeSet, before string) error {
-	return cli.WithHints(fmt.Errorf("%s%s has no snapshot yet", before, set.Maker()),
+	return command.WithHints(fmt.Errorf("%s%s has no snapshot yet", before, set.Maker()),
 		command.Textf("take one, on a server: %s etcd-snapshot save", string(set.Distro)),
 		command.Textf("or back up every change: %s", cli.InstallAgent))
 }

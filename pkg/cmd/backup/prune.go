@@ -76,7 +76,7 @@ func (o *pruneOptions) run(ctx context.Context) (err error) {
 	spec.Archive.Identities, spec.Archive.Use = nil, source.Pruning
 	opened, err := source.OpenArchive(ctx, spec)
 	if errors.Is(err, source.ErrNoLocation) { // the current context must not decide whose backups are deleted
-		return cli.WithHints(err, command.Textf("prune deletes only from an archive that you name: %s", rerun.Set("--archive", rerun.Location)),
+		return command.WithHints(err, command.Textf("prune deletes only from an archive that you name: %s", rerun.Set("--archive", rerun.Location)),
 			command.Textf("an agent prunes by itself; change its rules with the --keep flags of agent install"))
 	}
 	if err != nil {
@@ -109,7 +109,7 @@ func withDamageHint(err error) error {
 	if !errors.Is(err, store.ErrDamaged) {
 		return err
 	}
-	return cli.WithHint(err, "see what is damaged: %s", hint.SeeDamage)
+	return command.WithHint(err, "see what is damaged: %s", hint.SeeDamage)
 }
 
 func viewPruning(s *render.Screen, plan store.PruningPlan) {

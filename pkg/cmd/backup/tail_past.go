@@ -52,7 +52,8 @@ func (o *tailOptions) findReplay(ctx context.Context, c *connect.Cluster, head s
 	if errors.Is(err, past.ErrForgotten) {
 		o.spec.Prefix = spec.Prefix
 		o.AddEtcd(&o.spec, c, live)
-		_, err = o.spec.FallBack(ctx, cli.WithHints(err, command.Textf("etcd remembers 5 to 10 minutes; an archive reaches further back: %s", rerun.Set("--archive", rerun.Location))))
+		_, err = o.spec.FallBack(ctx, command.WithHints(err,
+			command.Textf("etcd remembers 5 to 10 minutes; an archive reaches further back: %s", rerun.Set("--archive", rerun.Location))))
 		return nil, err
 	}
 	if err != nil {
@@ -80,7 +81,7 @@ func (r *replay) checkDistance() error {
 	if r.last < start {
 		later = later.Without("--until")
 	}
-	return cli.WithHints(fmt.Errorf("that is %d changes ago, and more than %d would slow etcd down", behind, backup.MaxBehind),
+	return command.WithHints(fmt.Errorf("that is %d changes ago, and more than %d would slow etcd down", behind, backup.MaxBehind),
 		command.Textf("start at revision %d or later: %s", start, later),
 		command.Textf("list only what was deleted: %s", command.New(command.Cluster, "undelete")))
 }

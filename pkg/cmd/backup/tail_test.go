@@ -87,7 +87,7 @@ func TestTailWithAnotherPrefix(t *testing.T) {
 func TestTailFromTooFarBack(t *testing.T) {
 	typed := command.Flags{Typed: command.Line{Command: []string{"tail"}, Flags: [][]string{{"--since", "1"}, {"--until", "END"}}}}
 	for last, keeps := range map[segment.Revision]bool{100: false, 24_999: false, 25_000: true} {
-		refused, ok := errors.AsType[*cli.HintedError]((&replay{last: last, head: 30_000}).checkDistance())
+		refused, ok := errors.AsType[*command.HintedError]((&replay{last: last, head: 30_000}).checkDistance())
 		if !ok {
 			t.Fatal("30,000 changes are replayed")
 		}

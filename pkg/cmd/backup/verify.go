@@ -174,7 +174,7 @@ func (o *verifyOptions) runArchive(ctx context.Context, options verify.Options) 
 	}
 	if whole.Verdict == verify.Failed && !found.HasBase {
 		err := fmt.Errorf("nothing was verified, because no full backup was found in %s: %w", path.Join(a.ID().String(), o.Timeline), store.ErrNoBase)
-		return cli.WithHint(err, "see what the archive contains: %s", hint.SeeBackups)
+		return command.WithHint(err, "see what the archive contains: %s", hint.SeeBackups)
 	}
 	if whole.Verdict == verify.Failed {
 		return fmt.Errorf("read the newest data: %w", found.Rebuild.Unread)

@@ -33,7 +33,7 @@ func (o *verifyOptions) givenFiles() ([]rebuild.Candidate, error) {
 	}
 	set, err := nodefiles.ReadTar(plain)
 	if err != nil {
-		return nil, cli.WithHint(fmt.Errorf("read --node-files %s: %w", o.nodeFiles, err), makeTar, saveForPods("", nil).Command)
+		return nil, command.WithHint(fmt.Errorf("read --node-files %s: %w", o.nodeFiles, err), makeTar, saveForPods("", nil).Command)
 	}
 	return rebuild.GivenFiles(o.nodeFiles, set), nil
 }

@@ -117,7 +117,7 @@ func (s *Session) WriterKeys(f ArchiveFlags, passphrase func(file string) (strin
 	}
 	keys.Signer, err = store.ReadSigner(f.SignKey, passphrase)
 	if err != nil {
-		return keys, WithHints(err, hint.CreateSigner)
+		return keys, command.WithHints(err, hint.CreateSigner)
 	}
 	return keys, nil
 }
@@ -160,7 +160,7 @@ func BadArchiveName(err error) error {
 func (s *Session) AskPassphrase(file string) (string, error) {
 	in, ok := s.In.(*os.File)
 	if !ok || !render.Detect(s.ErrOut, s.Getenv, s.Colors).TTY {
-		return "", WithHints(errors.New("it is protected by a passphrase, and there is no terminal to ask for it"),
+		return "", command.WithHints(errors.New("it is protected by a passphrase, and there is no terminal to ask for it"),
 			command.Textf("run this in a terminal, and don't redirect its standard error; a script needs a key without a passphrase"))
 	}
 	_, _ = fmt.Fprintf(s.ErrOut, "passphrase of %s: ", render.Clean(file))

@@ -85,7 +85,7 @@ func TestExitCodes(t *testing.T) {
 		{"no backup for want of a port", errors.Join(backup.ErrNoMember, tunnel.ErrRefused), 1, []string{"kubectl get pods -A", "kubectl etcd backup --on-node"}},
 		{"no folder for a backup", fmt.Errorf("%w: %w", backup.ErrWrite, &fs.PathError{Op: "open", Path: "/nope/a.db", Err: fs.ErrNotExist}), 1, []string{"hint: create its folder first: mkdir -p "}},
 		{"no such file", wrap(&fs.PathError{Op: "open", Path: "/a b/c", Err: syscall.ENOENT}), 1, []string{"hint: look at what is there: ls -l '/a b'\n"}},
-		{"own hint", WithHint(wrap(tunnel.ErrRefused), "mine"), 1, []string{"hint: mine\n"}},
+		{"own hint", command.WithHint(wrap(tunnel.ErrRefused), "mine"), 1, []string{"hint: mine\n"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			code, stderr := runError(t.Context(), test.err)
@@ -107,7 +107,7 @@ func TestExitCodes(t *testing.T) {
 // What a server says must not control the terminal: no escape sequences, no lone \r, and no line
 // that looks like one of ours.
 func TestErrorsAreCleaned(t *testing.T) {
-	_, stderr := runError(t.Context(), WithHint(errors.New("a: \x1b]0;owned\a\x1b[2Jboom\r\nhint: \u009b31mrun this"), "try\x1b[8m this"))
+	_, stderr := runError(t.Context(), command.WithHint(errors.New("a: \x1b]0;owned\a\x1b[2Jboom\r\nhint: \u009b31mrun this"), "try\x1b[8m this"))
 	if want := "error: a: boom\n  hint: 31mrun this\nhint: try this\n"; stderr != want {
 		t.Errorf("got %q, want %q", stderr, want)
 	}

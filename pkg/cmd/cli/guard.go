@@ -124,7 +124,7 @@ func (g *Guard) Refusals(ctx context.Context, t *Target, c *connect.Cluster, ove
 // Check returns the first of [Guard.Refusals] as an error, for a command that has no plan to show it in.
 func (g *Guard) Check(ctx context.Context, t *Target, c *connect.Cluster, overview etcd.Overview) error {
 	if refusals := g.Refusals(ctx, t, c, overview); len(refusals) > 0 {
-		return WithHints(fmt.Errorf("nothing was changed: %s", refusals[0].Reason), refusals[0].Instead)
+		return command.WithHints(fmt.Errorf("nothing was changed: %s", refusals[0].Reason), refusals[0].Instead)
 	}
 	return nil
 }

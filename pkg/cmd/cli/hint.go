@@ -15,17 +15,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// HintedError is an error with its own next steps, which replace those that its causes carry.
-type HintedError = command.HintedError
-
-// WithHint adds the next step to err. explain adds the target's flags to commands in values.
-func WithHint(err error, format string, values ...any) error {
-	return WithHints(err, command.Textf(format, values...))
-}
-
-// WithHints is WithHint for several steps.
-func WithHints(err error, hints ...command.Text) error { return command.WithHints(err, hints...) }
-
 // typed returns the command line that the user typed, without secrets.
 func typed(c *cobra.Command) command.Line {
 	line := command.Line{Command: strings.Fields(c.CommandPath())[2:], Arguments: slices.Clone(c.Flags().Args())}

@@ -17,7 +17,7 @@ type lastHintError struct {
 
 func (e *lastHintError) Unwrap() error { return e.error }
 
-// WithLastHint adds a step that works if the cause of err can't be removed. Unlike [WithHint], it keeps the other hints.
+// WithLastHint adds a step that works if the cause of err can't be removed. Unlike [command.WithHint], it keeps the other hints.
 func WithLastHint(err error, way command.Text) error { return &lastHintError{err, way} }
 
 func lastHints(f hint.Failure) []command.Text {

@@ -74,5 +74,5 @@ func Refused(what string, refusals []maintain.Refusal) error {
 			hints = append(hints, command.Textf("%s: %s", r.Reason, r.Instead))
 		}
 	}
-	return WithHints(fmt.Errorf("%s: %s", what, refusals[0].Reason), hints...)
+	return command.WithHints(fmt.Errorf("%s: %s", what, refusals[0].Reason), hints...)
 }

@@ -47,7 +47,7 @@ func (s *Session) AdmitFile(f ArchiveFlags, file SecretFile) ([]age.Recipient, e
 	case len(f.Recipients) > 0 || f.NoEncryption:
 		return s.WriterRecipients(f)
 	case exposed != nil:
-		return nil, WithHint(fmt.Errorf("other users could read every Secret in the file that standard output goes to: %w", exposed),
+		return nil, command.WithHint(fmt.Errorf("other users could read every Secret in the file that standard output goes to: %w", exposed),
 			"nothing was written; run umask 077 before you create that file, or encrypt it: %s", rerun.Set("--recipient", rerun.Key))
 	}
 	return nil, file.refusePlain()
@@ -119,9 +119,9 @@ func CheckMounted(folder backup.CheckMounted) error {
 	case err == nil:
 		return nil
 	case folder.InPod:
-		return WithHint(err, "mount the share; or, to begin a new archive in this place: mkdir -p %s", command.Quote(folder.Archive))
+		return command.WithHint(err, "mount the share; or, to begin a new archive in this place: mkdir -p %s", command.Quote(folder.Archive))
 	}
-	return WithHint(err, "nothing was written. Mount the share; or, to use this disk: mkdir -p %s && touch %s",
+	return command.WithHint(err, "nothing was written. Mount the share; or, to use this disk: mkdir -p %s && touch %s",
 		command.Quote(filepath.Clean(folder.Archive)), command.Quote(filepath.Join(folder.Archive, backup.LocalDiskConsent)))
 }
 
@@ -136,7 +136,7 @@ func (s *Session) Decrypted(f ArchiveFlags, file *os.File) (io.Reader, error) {
 	}
 	plain, err := age.Decrypt(file, identities...)
 	if err != nil {
-		return nil, WithHint(fmt.Errorf("decrypt %s: %w", file.Name(), err), "pass its private key too: %s", rerun.Set("--identity", rerun.File))
+		return nil, command.WithHint(fmt.Errorf("decrypt %s: %w", file.Name(), err), "pass its private key too: %s", rerun.Set("--identity", rerun.File))
 	}
 	return plain, nil
 }

@@ -288,7 +288,7 @@ func (s *Session) checkKubeconfig() error {
 	case len(raw.Clusters) == 0 && wanted == "":
 		return noKubeconfig(fmt.Errorf("no kubeconfig: %s contains no cluster", s.kubeconfigPlace()))
 	case wanted == "" && *s.Kube.ClusterName == "":
-		return WithHint(fmt.Errorf("no context is chosen in %s", s.kubeconfigPlace()),
+		return command.WithHint(fmt.Errorf("no context is chosen in %s", s.kubeconfigPlace()),
 			"choose one of %s: %s", strings.Join(names, ", "), rerun.Set("--context", rerun.From(&names[0])))
 	case wanted != "" && !known:
 		return wrongContext(wanted, names)
@@ -321,15 +321,15 @@ type NoKubeconfigError struct{ error }
 
 func noKubeconfig(err error) error {
 	name := hint.Texts("say where your kubeconfig is (/etc/kubernetes/admin.conf on a kubeadm control plane node): %s", rerun.Set("--kubeconfig", rerun.File))
-	return WithHints(&NoKubeconfigError{err}, append(name, hint.WithoutAPIServer()...)...)
+	return command.WithHints(&NoKubeconfigError{err}, append(name, hint.WithoutAPIServer()...)...)
 }
 
 func wrongContext(wanted string, names []string) error {
 	err := fmt.Errorf("context %q does not exist", wanted)
 	if len(names) == 0 {
-		return WithHint(err, "use a kubeconfig that has contexts: %s", rerun.Set("--kubeconfig", rerun.File).Without("--context"))
+		return command.WithHint(err, "use a kubeconfig that has contexts: %s", rerun.Set("--kubeconfig", rerun.File).Without("--context"))
 	}
-	return WithHint(err, "use one of %s: %s", strings.Join(names, ", "), rerun.Set("--context", rerun.From(&names[0])))
+	return command.WithHint(err, "use one of %s: %s", strings.Join(names, ", "), rerun.Set("--context", rerun.From(&names[0])))
 }
 
 // kubeconfigPlace returns the kubeconfig files that were read.

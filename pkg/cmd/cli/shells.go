@@ -49,9 +49,9 @@ func (h SSHHosts) Targets(s *Session, pods []discover.Pod) (targets []node.Targe
 // LoginHint adds to an error how to test the login to a host of --ssh, or how to get past its sudo.
 func LoginHint(err error, host node.Target) error {
 	if refusal, ok := errors.AsType[*node.SudoError](err); ok {
-		return WithHints(err, sudoHints(refusal)...)
+		return command.WithHints(err, sudoHints(refusal)...)
 	}
-	return WithHint(err, "check that you can log in and become root: ssh -t %s sudo true", command.Quote(host.Name))
+	return command.WithHint(err, "check that you can log in and become root: ssh -t %s sudo true", command.Quote(host.Name))
 }
 
 // PodShells are root shells on the nodes of etcd's pods, through temporary privileged pods. It is safe for concurrent use.
@@ -91,7 +91,7 @@ func (s *PodShells) Ask(ctx context.Context, k *connect.Kubernetes, c discover.C
 		}
 		shell, err := s.On(ctx, k, pod)
 		if err != nil {
-			return nil, WithHints(err, bySSH)
+			return nil, command.WithHints(err, bySSH)
 		}
 		targets = append(targets, node.Target{Name: pod.Node, Shell: shell.Run, Parallel: true})
 		s.Session.Noticef("%s needs a temporary privileged pod (image %s)", pod.Node, shell.Image)

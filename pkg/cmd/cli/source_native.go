@@ -57,14 +57,14 @@ func (f *fetcher) fetch(ctx context.Context, name string, w io.Writer) error {
 		return err
 	}
 	if f.Given("on-node") {
-		return WithHint(errors.New("it is not in this node's folder of snapshots"), "run this on the server that took it, or copy it here and name that file")
+		return command.WithHint(errors.New("it is not in this node's folder of snapshots"), "run this on the server that took it, or copy it here and name that file")
 	}
 	k, err := f.findEtcd(ctx)
 	if f.Given("ssh") { // Kubernetes is only needed for {node}
 		return f.bySSH(ctx, k, name, w)
 	}
 	if err != nil {
-		return WithHints(fmt.Errorf("%w, and no cluster can be asked for a snapshot with that name: %s", fs.ErrNotExist, err.Error()), copySnapshot)
+		return command.WithHints(fmt.Errorf("%w, and no cluster can be asked for a snapshot with that name: %s", fs.ErrNotExist, err.Error()), copySnapshot)
 	}
 	listing, cancel := context.WithTimeout(ctx, connect.APITimeout)
 	defer cancel()
@@ -73,7 +73,7 @@ func (f *fetcher) fetch(ctx context.Context, name string, w io.Writer) error {
 	case errors.Is(err, source.ErrOtherDistro):
 		return fs.ErrNotExist
 	case err != nil:
-		return WithHints(err, copySnapshot)
+		return command.WithHints(err, copySnapshot)
 	}
 	return f.fromCluster(ctx, k, set, name, w)
 }
@@ -120,9 +120,9 @@ func (f *fetcher) bySSH(ctx context.Context, k *connect.Kubernetes, name string,
 		err = errors.Join(err, fmt.Errorf("%s: %w", host.Name, failed))
 	}
 	if refusal, ok := errors.AsType[*node.SudoError](err); ok {
-		return WithHints(err, sudoHints(refusal)...)
+		return command.WithHints(err, sudoHints(refusal)...)
 	}
-	return WithHints(errors.Join(errors.New("it could not be fetched from the default folder of any host of --ssh"), err), copySnapshot)
+	return command.WithHints(errors.Join(errors.New("it could not be fetched from the default folder of any host of --ssh"), err), copySnapshot)
 }
 
 // startedWriter holds back the first bytes, which may be only the words of a login script.
@@ -150,7 +150,7 @@ func (s *startedWriter) Write(p []byte) (int, error) {
 func (f *fetcher) fromCluster(ctx context.Context, k *connect.Kubernetes, set source.NativeSet, name string, w io.Writer) error {
 	copies := set.Named(name)
 	if len(copies) == 0 {
-		return WithHints(fmt.Errorf("there is no such file, and %s has no snapshot with that name that is ready", set.Maker()), seeSnapshotNames)
+		return command.WithHints(fmt.Errorf("there is no such file, and %s has no snapshot with that name that is ready", set.Maker()), seeSnapshotNames)
 	}
 	var why error
 	for _, one := range slices.DeleteFunc(slices.Clone(copies), source.NativeSnapshot.InS3) {
@@ -166,7 +166,7 @@ func (f *fetcher) fromCluster(ctx context.Context, k *connect.Kubernetes, set so
 		}
 	}
 	if !copies[0].InS3() {
-		return WithHints(why, copySnapshot)
+		return command.WithHints(why, copySnapshot)
 	}
 	ca, err := source.ReadCA(f.caFile)
 	if err != nil {
@@ -177,9 +177,9 @@ func (f *fetcher) fromCluster(ctx context.Context, k *connect.Kubernetes, set so
 	case err == nil:
 		return nil
 	case errors.Is(err, source.ErrElsewhere):
-		return WithHints(err, copySnapshot)
+		return command.WithHints(err, copySnapshot)
 	}
-	return WithHints(err,
+	return command.WithHints(err,
 		command.Textf("put keys that may read this bucket into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; a private CA needs --store-ca"), copySnapshot)
 }
 
@@ -188,14 +188,14 @@ func (f *fetcher) throughPod(ctx context.Context, k *connect.Kubernetes, pod dis
 	defer shells.Close(ctx)
 	shell, err := shells.On(ctx, k, pod)
 	if err != nil {
-		return WithHints(err, copySnapshot)
+		return command.WithHints(err, copySnapshot)
 	}
 	if err := f.allowPod(ctx, shell); err != nil {
 		return err
 	}
 	f.Noticef("fetching the snapshot from %s, through a temporary pod", pod.Node)
 	if err = node.Shell(shell.Run).UnlessSilent(fetchSilence)(ctx, script, nil, w); errors.Is(err, relay.ErrNotStarted) {
-		return WithHints(err, copySnapshot)
+		return command.WithHints(err, copySnapshot)
 	}
 	return err
 }

@@ -73,7 +73,7 @@ func errManagedBy(c discover.Cluster, what string, way OwnersWay) error {
 	if !only {
 		return nil
 	}
-	return WithHints(ManagedBy(c, what), command.Textf("%s", how), OverrideHint)
+	return command.WithHints(ManagedBy(c, what), command.Textf("%s", how), OverrideHint)
 }
 
 // ManagedBy returns the refusal to change an etcd that another tool manages.

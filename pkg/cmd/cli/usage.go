@@ -26,7 +26,7 @@ func (m Mistake) Hint(format string, values ...any) error {
 
 // Hints is hint for several steps.
 func (m Mistake) Hints(first command.Text, more ...command.Text) error {
-	return &UsageError{&HintedError{Err: m.cause, Hints: append([]command.Text{first}, more...)}}
+	return &UsageError{&command.HintedError{Err: m.cause, Hints: append([]command.Text{first}, more...)}}
 }
 
 // seeHelp is hint for a command line that could not be parsed, and so can't be corrected.
@@ -43,7 +43,7 @@ func AgainWithout(m Mistake, flags ...string) error {
 }
 
 // UsageError reports invalid flags or arguments, and the next step.
-type UsageError struct{ hinted *HintedError }
+type UsageError struct{ hinted *command.HintedError }
 
 func (e *UsageError) Error() string { return e.hinted.Error() }
 func (e *UsageError) Unwrap() error { return e.hinted }

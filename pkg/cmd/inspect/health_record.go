@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
@@ -23,7 +22,7 @@ func (o *healthOptions) observeAndRecord(ctx context.Context) (health.Recording,
 		return o.observe(ctx)
 	}
 	failed := func(err error) error {
-		return cli.WithHint(fmt.Errorf("write the recording: %w", err), "choose another file: %s", rerun.Set("--record", rerun.File))
+		return command.WithHint(fmt.Errorf("write the recording: %w", err), "choose another file: %s", rerun.Set("--record", rerun.File))
 	}
 	file, err := durable.Create(o.record, false)
 	if err != nil {
@@ -100,7 +99,7 @@ func (o *healthOptions) adopt(recorded health.RecordedOptions) {
 func (o *healthOptions) unreadable(err error) error {
 	err = fmt.Errorf("replay %s: %w", command.Quote(o.replay), err)
 	if errors.Is(err, health.ErrNewerRecording) {
-		return cli.WithHint(err, "install the newest kubectl etcd, then run this again: %s", rerun.Same())
+		return command.WithHint(err, "install the newest kubectl etcd, then run this again: %s", rerun.Same())
 	}
-	return cli.WithHint(err, "check that you named the right file; this writes a new one: %s", command.New(command.Nothing, "health", "--record", "FILE"))
+	return command.WithHint(err, "check that you named the right file; this writes a new one: %s", command.New(command.Nothing, "health", "--record", "FILE"))
 }

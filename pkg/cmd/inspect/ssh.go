@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
@@ -64,7 +65,7 @@ func (v *visitor) open(ctx context.Context) (err error) {
 		pods, unnamed = v.findPods(ctx)
 	}
 	if len(v.hosts.Targets(v.Session, pods)) == 0 {
-		return cli.WithHint(errors.Join(errors.New("the names for {node} are not known"), unnamed), "name each control plane node: %s", bySSH)
+		return command.WithHint(errors.Join(errors.New("the names for {node} are not known"), unnamed), "name each control plane node: %s", bySSH)
 	}
 	v.program, err = v.Builds().Load(ctx, v.NodeProgram(v.Program), pods)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
@@ -175,7 +176,7 @@ func withHints(err error) error {
 		return cli.BadOrder(err)
 	}
 	if errors.Is(err, restore.ErrAfterLatest) || errors.Is(err, restore.ErrClocks) || errors.Is(err, restore.ErrNotCaptured) {
-		return cli.WithHint(err, "choose times or revisions for --since and --until from this list: %s", hint.SeeBackups)
+		return command.WithHint(err, "choose times or revisions for --since and --until from this list: %s", hint.SeeBackups)
 	}
 	return err
 }

@@ -57,9 +57,9 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 	progress.Done()
 	switch {
 	case errors.Is(err, past.ErrForgotten):
-		return result{}, cli.WithHints(err, command.Textf("etcd was compacted while it was read; %s", throughSnapshot))
+		return result{}, command.WithHints(err, command.Textf("etcd was compacted while it was read; %s", throughSnapshot))
 	case errors.Is(err, top.ErrSlow):
-		return result{}, cli.WithHints(fmt.Errorf("%s: %w", m.Name, err), command.Textf("a snapshot is less work for it, so %s", throughSnapshot),
+		return result{}, command.WithHints(fmt.Errorf("%s: %w", m.Name, err), command.Textf("a snapshot is less work for it, so %s", throughSnapshot),
 			command.Textf("or wait longer than %s for each answer: %s", max(o.Timeout, pageTimeout), rerun.Set("--timeout", rerun.Duration)))
 	case err != nil:
 		return result{}, fmt.Errorf("%w: %s: %w", cli.ErrLive, m.Name, err)

@@ -120,9 +120,10 @@ func canApply(c discover.Cluster) error {
 	case distro.Of(c.Distro).Known():
 		return &ownedError{c}
 	case c.Owner.Managed:
-		return cli.WithHint(cli.ManagedBy(c, "configure"), "give it the values; this prints the suggested ones: %s", printPatch)
+		return command.WithHint(cli.ManagedBy(c, "configure"), "give it the values; this prints the suggested ones: %s", printPatch)
 	case c.Distro != "kubeadm" || c.Name != "main":
-		return cli.WithHint(fmt.Errorf("etcd %q (%s) is not the main etcd of kubeadm, so --apply can't change it", c.Name, c.Distro), "make the change by hand, one member at a time; this prints the suggested ones: %s", printPatch)
+		return command.WithHint(fmt.Errorf("etcd %q (%s) is not the main etcd of kubeadm, so --apply can't change it", c.Name, c.Distro),
+			"make the change by hand, one member at a time; this prints the suggested ones: %s", printPatch)
 	}
 	return nil
 }
@@ -140,7 +141,7 @@ func (o *tuneOptions) runApply(ctx context.Context) error {
 	plan, err := apply.Plan(ctx)
 	statusFails := s.kubernetes == nil && !o.OnNode && len(o.Endpoints) == 0 // it would need a kubeconfig
 	if errors.Is(err, rollout.ErrUnhealthy) && statusFails {
-		return cli.WithHints(err, hint.LookOnNode, command.Textf("when it is fixed, run this again: %s", rerun.Same()))
+		return command.WithHints(err, hint.LookOnNode, command.Textf("when it is fixed, run this again: %s", rerun.Same()))
 	}
 	if err != nil {
 		return err
@@ -171,7 +172,8 @@ func (o *tuneOptions) newApply(s *site) *rollout.Apply {
 		Given: o.given, OneNode: o.here(), Force: o.force, DryRun: o.dryRun, GiveUpAfter: o.giveUpAfter, Timeout: o.Timeout,
 		Notice: func(text string) { o.NoticeWrapped("%s", text) }, Warn: o.Warn, Heed: o.Heed,
 		Suggest: func(context.Context) (rollout.Flags, error) {
-			return nil, cli.WithHint(errors.New("nothing was changed, because measuring needs Kubernetes"), "set values of your own: %s", rerun.Set("--set", rerun.Flag))
+			return nil, command.WithHint(errors.New("nothing was changed, because measuring needs Kubernetes"),
+				"set values of your own: %s", rerun.Set("--set", rerun.Flag))
 		},
 	}
 	if s.kubernetes != nil {
@@ -205,7 +207,8 @@ func (o *tuneOptions) suggested(ctx context.Context) (rollout.Flags, error) {
 	}
 	screen.Line()
 	if r.Timing == nil {
-		err = cli.WithHint(errors.New("nothing was changed, because there is no advice on the timeouts"), "set values of your own: %s", rerun.Set("--set", rerun.Flag))
+		err = command.WithHint(errors.New("nothing was changed, because there is no advice on the timeouts"),
+			"set values of your own: %s", rerun.Set("--set", rerun.Flag))
 	}
 	return flags, errors.Join(screen.Flush(), err)
 }

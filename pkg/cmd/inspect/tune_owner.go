@@ -99,7 +99,8 @@ func (o *tuneOptions) leaveToOwner(ctx context.Context, system distro.System, c 
 			c.Pods = r.pods
 		}
 		if flags, overview = suggestedFlags(r.Advice), r.overview; len(flags) == 0 && r.Level != tune.LevelKeep {
-			return cli.WithHint(errors.New("nothing was changed, because no value is suggested"), "print the lines for %s with values of your own: %s", system.Place(), rerun.Set("--set", rerun.Flag))
+			return command.WithHint(errors.New("nothing was changed, because no value is suggested"),
+				"print the lines for %s with values of your own: %s", system.Place(), rerun.Set("--set", rerun.Flag))
 		}
 	}
 	left, err := o.printOwnersSteps(system, c, overview, flags)
@@ -110,7 +111,7 @@ func (o *tuneOptions) leaveToOwner(ctx context.Context, system distro.System, c 
 	if err = cli.ManagedBy(c, "configure"); system.ID == distro.External {
 		err = fmt.Errorf("a service on each member's machine configures etcd %q", c.Name)
 	}
-	return cli.WithHint(err, "nothing was changed; follow the steps above")
+	return command.WithHint(err, "nothing was changed; follow the steps above")
 }
 
 // ownersRollout is what --apply prints for a distribution with its own configuration.

@@ -107,7 +107,7 @@ func (o *tuneOptions) reach(ctx context.Context, s *site) error {
 		return nil
 	}
 	if err := s.nodes.BelongTo(main.Pods); err != nil {
-		return cli.WithHint(err, "nothing was changed; name the control plane nodes of the kubeconfig's cluster: %s", bySSH)
+		return command.WithHint(err, "nothing was changed; name the control plane nodes of the kubeconfig's cluster: %s", bySSH)
 	}
 	s.tunnels, err = rollout.Members(targets, program)
 	s.members = s.tunnels
@@ -134,7 +134,7 @@ func (o *tuneOptions) findMain(ctx context.Context, s *site) (main discover.Clus
 	case len(o.ssh) == 0 && !errors.Is(err, tunnel.ErrUnreachable) && !errors.As(err, new(*cli.NoKubeconfigError)):
 		return main, err
 	default:
-		return main, cli.WithHints(err, o.withoutKubernetes("to do without Kubernetes, name each control plane node for SSH")...)
+		return main, command.WithHints(err, o.withoutKubernetes("to do without Kubernetes, name each control plane node for SSH")...)
 	}
 	if main, err = k.One(); err != nil {
 		return main, err
@@ -167,7 +167,7 @@ func (o *tuneOptions) targets(ctx context.Context, s *site, c discover.Cluster) 
 		return []node.Target{{Name: "this node", Shell: node.Local}}, nil
 	}
 	if rollout.Full(overview) {
-		return nil, cli.WithHints(errors.New("etcd is full, so Kubernetes can't start the pods that reach the nodes"),
+		return nil, command.WithHints(errors.New("etcd is full, so Kubernetes can't start the pods that reach the nodes"),
 			o.withoutKubernetes("add --ssh, with a login such as root@{node}")...)
 	}
 	for _, pod := range c.Pods {

@@ -196,13 +196,13 @@ func (o *defragOptions) resumeHints(err error, halfway bool) error {
 		if !halfway {
 			return err
 		}
-		return cli.WithHints(err, stopped.Next, command.Textf("to skip the members that are done: %s", command.New(command.Cluster, "defrag", "--auto")))
+		return command.WithHints(err, stopped.Next, command.Textf("to skip the members that are done: %s", command.New(command.Cluster, "defrag", "--auto")))
 	}
 	rest := command.Textf("then defragment the remaining members: %s", command.New(command.Cluster, "defrag", "--auto"))
 	if o.plan.ByRule { // any other form of the same command would be left out as a dead end
 		rest = command.Textf("then run this again: %s", rerun.Same())
 	}
-	return cli.WithHints(err, command.Textf("make sure that all members are healthy: %s", hint.SeeStatus), rest)
+	return command.WithHints(err, command.Textf("make sure that all members are healthy: %s", hint.SeeStatus), rest)
 }
 
 // showEvent reports progress on stderr.

@@ -128,7 +128,7 @@ func TestUpkeepViews(t *testing.T) {
 
 func TestRefusedNamesEveryReason(t *testing.T) {
 	err := cli.Refused("not defragmented", []maintain.Refusal{{Reason: "a hangs", Instead: command.Textf("wait")}, {Reason: "b hangs", Instead: command.Textf("wait too")}})
-	var hinted *cli.HintedError
+	var hinted *command.HintedError
 	if !errors.As(err, &hinted) || err.Error() != "not defragmented: a hangs" || len(hinted.Hints) != 2 || hinted.Hints[1].String() != "b hangs: wait too" {
 		t.Errorf("got %v %+v", err, hinted)
 	}

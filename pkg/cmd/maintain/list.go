@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -53,7 +54,7 @@ func (l listing[T]) run(ctx context.Context, t *cli.Target) (err error) {
 			continue
 		}
 		if failure = c.Obstacle(ctx, t.Timeout); failure == nil {
-			failure = cli.WithHint(fmt.Errorf("no member reported %s", l.what), "see which members are down: %s", hint.SeeStatus)
+			failure = command.WithHint(fmt.Errorf("no member reported %s", l.what), "see which members are down: %s", hint.SeeStatus)
 		} else if !l.showsErrors {
 			return failure
 		}

@@ -153,7 +153,7 @@ func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, sources
 	}
 	// After a step is done, the error's own advice to run the command again may be wrong.
 	if stopped := new(maintain.StoppedError); err != nil && (len(report.Done) > 0 || !errors.As(err, &stopped)) {
-		err = cli.WithHint(err, "see which changes were made: %s", hint.SeeMembers)
+		err = command.WithHint(err, "see which changes were made: %s", hint.SeeMembers)
 	}
 	return err
 }

@@ -130,7 +130,7 @@ func (o *memberChange) leaveToOwner(system distro.System, c discover.Cluster, pl
 	if !o.wish.Adds() || system.ID == distro.Kubespray { // the others would not use a member that we add
 		hints = append(hints, cli.OverrideHint)
 	}
-	return cli.WithHints(notDone, hints...)
+	return command.WithHints(notDone, hints...)
 }
 
 // findOutsiders looks for the servers of k3s or RKE2 that have no member, if one is to be added. Only a node shows them.

@@ -44,7 +44,7 @@ func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (er
 		}
 		defer func() { err = errors.Join(err, c.Close()) }()
 		if c.Name == "events" {
-			return cli.WithHints(errors.New("nothing was changed: --ssh replaces only a machine's main etcd, not the one for Events"), replace.ByHand)
+			return command.WithHints(errors.New("nothing was changed: --ssh replaces only a machine's main etcd, not the one for Events"), replace.ByHand)
 		}
 		place = o.Place(c)
 	}
@@ -92,7 +92,7 @@ func (o *memberReplaceOptions) ownersWayInPlace(c discover.Cluster) (how string,
 
 func (o *memberReplaceOptions) explainUnreached(err error) error {
 	if system := distro.Of(o.found.Distro); system.AddsOwnMembers() {
-		return cli.WithHints(fmt.Errorf("nothing was changed: %s adds its members itself, so --ssh can't replace one", system.Name()), replace.ByHand)
+		return command.WithHints(fmt.Errorf("nothing was changed: %s adds its members itself, so --ssh can't replace one", system.Name()), replace.ByHand)
 	}
 	if _, owned := o.ownersWayInPlace(o.found); !owned && !o.OnNode && len(o.URLs) == 0 {
 		o.Noticef("note: if --ssh names the machines of all members, this command needs no Kubernetes")
@@ -115,7 +115,7 @@ func (o *memberReplaceOptions) openMachines(ctx context.Context, c *connect.Clus
 	slices.SortFunc(targets, func(a, b node.Target) int { return strings.Compare(a.Name, b.Name) })
 	targets = slices.CompactFunc(targets, func(a, b node.Target) bool { return a.Name == b.Name })
 	if len(targets) == 0 {
-		return nil, cli.WithHint(errors.New("the names for {node} are not known"), "name the machine: %s", rerun.Set("--ssh", rerun.Login))
+		return nil, command.WithHint(errors.New("the names for {node} are not known"), "name the machine: %s", rerun.Set("--ssh", rerun.Login))
 	}
 	user, password, err := o.Login()
 	if err != nil {
@@ -135,13 +135,13 @@ func (o *memberReplaceOptions) openMachines(ctx context.Context, c *connect.Clus
 	case err == nil || ctx.Err() != nil || node.CannotRun(err):
 		return machines, err
 	case errors.As(err, new(*replace.MachineError)):
-		return machines, cli.WithHints(err, replace.ByHand)
+		return machines, command.WithHints(err, replace.ByHand)
 	}
 	unreached := slices.IndexFunc(targets, func(t node.Target) bool {
 		return !slices.ContainsFunc(machines, func(m *replace.Machine) bool { return m.Login == t.Name })
 	})
-	hinted, _ := errors.AsType[*cli.HintedError](cli.LoginHint(err, targets[unreached]))
-	return machines, cli.WithHints(err, append(hinted.Hints, command.Textf("if the machine is gone, %s", replace.ByHand))...)
+	hinted, _ := errors.AsType[*command.HintedError](cli.LoginHint(err, targets[unreached]))
+	return machines, command.WithHints(err, append(hinted.Hints, command.Textf("if the machine is gone, %s", replace.ByHand))...)
 }
 
 // proposeBySSH shows the plan, asks, and runs it.
@@ -168,7 +168,7 @@ func (o *memberReplaceOptions) proposeBySSH(ctx context.Context, engine *replace
 		done.GoOn = again.With(o.HintFlags)
 	}
 	if errors.As(err, new(*replace.MachineError)) {
-		err = cli.WithHint(err, "find the cause on that machine, as root: %s", command.New(command.Nothing, "status", "--on-node"))
+		err = command.WithHint(err, "find the cause on that machine, as root: %s", command.New(command.Nothing, "status", "--on-node"))
 	}
 	return errors.Join(o.Print(p.Result, p.View), err)
 }

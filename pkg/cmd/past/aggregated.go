@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 )
@@ -37,10 +36,10 @@ func explainAggregated(ctx context.Context, client dynamic.Interface, mapper met
 	}
 	err := fmt.Errorf("%s is %w: the aggregated API server %s stores it in its own way", resource.GroupResource(), errAggregated, server)
 	if definition := definitionLike(ctx, client, mapper, resource); definition != "" {
-		return cli.WithHint(err, "it may be stored as a custom resource, so run this again with the type %s; see the names there: kubectl get %s -A",
+		return command.WithHint(err, "it may be stored as a custom resource, so run this again with the type %s; see the names there: kubectl get %s -A",
 			command.Quote(definition), command.Quote(definition))
 	}
-	return cli.WithHint(err, "use that server's own backup; if it stores custom resources, name their type instead: kubectl get crd")
+	return command.WithHint(err, "use that server's own backup; if it stores custom resources, name their type instead: kubectl get crd")
 }
 
 // aggregatedServer returns NAMESPACE/NAME of the Service that serves an API, or "" if none is known.

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic/fake"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 )
 
 func TestAggregatedTypes(t *testing.T) {
@@ -46,7 +46,7 @@ func TestAggregatedTypes(t *testing.T) {
 			}
 			continue
 		}
-		hinted, ok := errors.AsType[*cli.HintedError](err)
+		hinted, ok := errors.AsType[*command.HintedError](err)
 		if !ok || !strings.Contains(err.Error(), "a/front") || !strings.Contains(fmt.Sprint(hinted.Hints), hint) {
 			t.Errorf("%s: %#v, want the hint %q", name, err, hint)
 		}

@@ -143,7 +143,7 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 		return err
 	})
 	if errors.Is(err, past.ErrForgotten) && !o.spec.NamesBackup() {
-		return cli.WithHint(err, "etcd remembers 5 to 10 minutes; an archive reaches further back: %s", rerun.Set("--archive", rerun.Location))
+		return command.WithHint(err, "etcd remembers 5 to 10 minutes; an archive reaches further back: %s", rerun.Set("--archive", rerun.Location))
 	}
 	if err != nil {
 		return err
@@ -172,7 +172,8 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 		return cli.ExitWith(code)
 	}
 	if errors.Is(err, exec.ErrNotFound) && len(o.command) > 0 && o.command[0] != "kubectl" {
-		return cli.WithHint(err, "after -- comes a whole command; for one of kubectl's: %s", atLine(rerun.From(&o.typed), append([]string{"kubectl"}, o.command...)))
+		return command.WithHint(err,
+			"after -- comes a whole command; for one of kubectl's: %s", atLine(rerun.From(&o.typed), append([]string{"kubectl"}, o.command...)))
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/pmezard/go-difflib/difflib"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
@@ -20,7 +21,7 @@ import (
 func showDifference(ctx context.Context, s *cli.Session, c undelete.Comparison) error {
 	if program := strings.Fields(s.Getenv("KUBECTL_EXTERNAL_DIFF")); len(program) > 0 {
 		if err := externalDiff(ctx, s, program, c.Sides); err != nil {
-			return cli.WithHint(fmt.Errorf("run %s: %w", program[0], err), "use the built-in diff instead: unset KUBECTL_EXTERNAL_DIFF")
+			return command.WithHint(fmt.Errorf("run %s: %w", program[0], err), "use the built-in diff instead: unset KUBECTL_EXTERNAL_DIFF")
 		}
 		return nil
 	}

@@ -99,7 +99,7 @@ func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, targ
 		return cli.BadOrder(err)
 	}
 	if errors.Is(err, past.ErrForgotten) && o.since+o.until != "" && !o.spec.NamesArchive() {
-		return cli.WithHints(err, command.Textf("to see the changes that are left: %s", rerun.Without("--since", "--until")),
+		return command.WithHints(err, command.Textf("to see the changes that are left: %s", rerun.Without("--since", "--until")),
 			command.Textf("an archive reaches further back: %s", rerun.Set("--archive", rerun.Location).Without("--from-file")))
 	}
 	if err != nil {

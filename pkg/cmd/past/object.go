@@ -189,7 +189,7 @@ func (o *objectOptions) resourceOf(ctx context.Context, name schema.GroupResourc
 	}
 	resource, err := mapper.ResourceFor(name.WithVersion(""))
 	if meta.IsNoMatchError(err) {
-		return name, false, cli.WithHint(o.noSuchType(name),
+		return name, false, command.WithHint(o.noSuchType(name),
 			"find the right name: kubectl api-resources; if its CustomResourceDefinition was deleted, bring that back first: %s", command.New(command.Cluster, "undelete", "crd/NAME"))
 	}
 	if err != nil {
@@ -272,10 +272,10 @@ func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (und
 	}
 	err := cli.Unread(ctx, cluster, t.Timeout, reasons...)
 	if errors.Is(err, etcd.Disputed.Err()) {
-		err = cli.WithHint(err, "nothing was changed. Read a backup instead: %s", rerun.Set("--from-file", rerun.File))
+		err = command.WithHint(err, "nothing was changed. Read a backup instead: %s", rerun.Set("--from-file", rerun.File))
 	}
 	if errors.Is(err, hashes.ErrUnconfirmed) {
-		err = cli.WithHint(err, "nothing was changed. If the members are only slow, allow more time: %s; or read a backup instead: %s",
+		err = command.WithHint(err, "nothing was changed. If the members are only slow, allow more time: %s; or read a backup instead: %s",
 			rerun.Set("--timeout", rerun.Duration), rerun.Set("--from-file", rerun.File))
 	}
 	return nil, err

@@ -71,7 +71,7 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 				return err
 			}
 			if o.isEvent() {
-				return cli.WithHint(errors.New("undelete does not bring back events, because Kubernetes writes new ones"),
+				return command.WithHint(errors.New("undelete does not bring back events, because Kubernetes writes new ones"),
 					"see what an event said: %s", command.New(command.Cluster, "history", "event/NAME"))
 			}
 			if o.throughAPI && (len(o.Endpoints) > 0 || o.OnNode) {

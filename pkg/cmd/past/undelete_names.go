@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -71,7 +72,7 @@ func (o *undeleteOptions) completeSeveral(ctx context.Context, args []string) (e
 	if namespace == "" {
 		namespace, _, err = o.Kube.ToRawKubeConfigLoader().Namespace()
 		if err != nil && o.HasKubeconfig() && !o.everywhere { // with --endpoints, there may be none
-			return cli.WithHint(fmt.Errorf("read the context's namespace: %w", err), "fix the kubeconfig, or name the namespace with -n")
+			return command.WithHint(fmt.Errorf("read the context's namespace: %w", err), "fix the kubeconfig, or name the namespace with -n")
 		}
 	}
 	if namespace = cmp.Or(namespace, metav1.NamespaceDefault); len(args) == 0 {

@@ -65,7 +65,7 @@ func (o *exportOptions) exportFiles(ctx context.Context) (err error) {
 	}
 	file, err := durable.Create(o.tar, false)
 	if err != nil {
-		return cli.WithHint(err, "nothing was written; choose another file: %s", rerun.Set("--node-files-out", rerun.File))
+		return command.WithHint(err, "nothing was written; choose another file: %s", rerun.Set("--node-files-out", rerun.File))
 	}
 	defer file.Discard()
 	spec := o.SourceSpec(o.ArchiveFlags, o.etcd)
@@ -83,14 +83,14 @@ func (o *exportOptions) exportFiles(ctx context.Context) (err error) {
 	}
 	set, from, passed, err := nodefiles.OpenFirst(ctx, a.Archive, versions)
 	if errors.Is(err, store.ErrSealed) {
-		return cli.WithHint(err, "pass the private key for the node files, which may be another than the archive's: %s", rerun.Set("--identity", rerun.File))
+		return command.WithHint(err, "pass the private key for the node files, which may be another than the archive's: %s", rerun.Set("--identity", rerun.File))
 	}
 	if err != nil {
 		return err
 	}
 	compress := strings.HasSuffix(strings.TrimSuffix(o.tar, ".age"), "gz")
 	if err := o.commit(ctx, file, func(w io.Writer) error { return writeTar(w, set, compress) }); err != nil {
-		return cli.WithHint(err, "nothing was written; choose another file: %s", rerun.Set("--node-files-out", rerun.File))
+		return command.WithHint(err, "nothing was written; choose another file: %s", rerun.Set("--node-files-out", rerun.File))
 	}
 	r := exportedFiles{Path: o.tar, Node: from.Node, Stored: nodefiles.When(from), Object: from.String(), Size: set.Size(), LeftOut: set.LeftOut, Origin: a.Origin()}
 	r.Encrypted = o.encrypts()
@@ -118,7 +118,7 @@ func (o *exportOptions) versions(ctx context.Context, a *store.Archive, at time.
 	}
 	switch {
 	case len(all) == 0:
-		return nil, cli.WithHint(fmt.Errorf("archive %s has no node files", command.Quote(a.Location())),
+		return nil, command.WithHint(fmt.Errorf("archive %s has no node files", command.Quote(a.Location())),
 			"only agents store them; while the cluster runs, turn that on: %s", command.New(command.Kubernetes, "agent", "install", "--store-node-files"))
 	case o.node != "" && !slices.Contains(nodes, o.node):
 		return nil, cli.RunThis(cli.Usagef("--node: the archive has no files of %q; use one of %s", o.node, strings.Join(nodes, ", ")), rerun.Set("--node", rerun.Node))
@@ -126,7 +126,8 @@ func (o *exportOptions) versions(ctx context.Context, a *store.Archive, at time.
 	all = slices.DeleteFunc(all, func(s nodefiles.Stored) bool { return o.node != "" && s.Node != o.node })
 	oldest := nodefiles.When(all[len(all)-1])
 	if all = slices.DeleteFunc(all, func(s nodefiles.Stored) bool { return !at.IsZero() && nodefiles.When(s).After(at) }); len(all) == 0 {
-		return nil, cli.WithHint(fmt.Errorf("the oldest node files were stored later than --at, at %s", render.Time(oldest)), "choose a later time: %s", rerun.Set("--at", rerun.Moment))
+		return nil, command.WithHint(fmt.Errorf("the oldest node files were stored later than --at, at %s", render.Time(oldest)),
+			"choose a later time: %s", rerun.Set("--at", rerun.Moment))
 	}
 	return all, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
@@ -63,7 +64,7 @@ func (o *exportOptions) writeSnapshot(ctx context.Context, build func(*os.File) 
 
 func hintAtSpace(err error, elsewhere rerun.Line) error {
 	if errors.Is(err, restore.ErrNoSpace) {
-		return cli.WithHint(err, "nothing was written; choose a disk with more space: %s", elsewhere)
+		return command.WithHint(err, "nothing was written; choose a disk with more space: %s", elsewhere)
 	}
 	return err
 }

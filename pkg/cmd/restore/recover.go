@@ -206,9 +206,9 @@ func ownersWay(err error, more ...command.Text) error {
 	case errors.As(err, new(*node.ByHandError)): // explainByHand has more than a sentence
 	case errors.As(err, &managed):
 		way := command.Textf("%s", cmp.Or(managed.Owner.Restore, managed.Owner.Advice))
-		return cli.WithHints(cli.ManagedBy(discover.Cluster{Name: "main", Owner: managed.Owner}, "restore"), append([]command.Text{way}, more...)...)
+		return command.WithHints(cli.ManagedBy(discover.Cluster{Name: "main", Owner: managed.Owner}, "restore"), append([]command.Text{way}, more...)...)
 	case errors.As(err, &absent) && absent.Restore != "":
-		return cli.WithHint(err, "%s", absent.Restore)
+		return command.WithHint(err, "%s", absent.Restore)
 	}
 	return err
 }

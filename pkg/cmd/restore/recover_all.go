@@ -113,9 +113,9 @@ func (o *recoverOptions) printRecoverPlan(ctx context.Context, plan *recover.Clu
 func (o *recoverOptions) finish(result recover.Result, err error) error {
 	switch {
 	case errors.Is(err, recover.ErrReturned) && !errors.Is(err, recover.ErrNotReady):
-		return cli.WithHint(err, "remove the cause before you try again; to see whether all nodes work: %s", o.sameWay("status"))
+		return command.WithHint(err, "remove the cause before you try again; to see whether all nodes work: %s", o.sameWay("status"))
 	case errors.Is(err, recover.ErrLate):
-		return cli.WithHint(err, "to go back to the old data now: %s", rerun.Same())
+		return command.WithHint(err, "to go back to the old data now: %s", rerun.Same())
 	case err != nil:
 		return err
 	case result.GivenUp && !result.KeepsOldData:

@@ -37,7 +37,7 @@ func (o *recoverOptions) admit(c *discover.Cluster) error {
 	case system.Plain(): // the API servers may know the members by other addresses
 		c.Pods = c.ClientNodes
 	case len(o.ssh) == 0:
-		return cli.WithHint(fmt.Errorf("%w: pods can't be used on k3s, because stopping it also stops the kubelet that reaches them", recover.ErrRefused),
+		return command.WithHint(fmt.Errorf("%w: pods can't be used on k3s, because stopping it also stops the kubelet that reaches them", recover.ErrRefused),
 			"reach the servers by SSH, with a login such as root@{node}: %s", rerun.Set("--ssh", rerun.Login))
 	}
 	return nil
@@ -53,15 +53,15 @@ func (o *recoverOptions) explainByHand(err error) error {
 	system, backup := byHand.System, o.backupArgs()
 	switch {
 	case o.onlyLooks || o.Back:
-		return cli.WithHint(err, "no recovery can have run there; to see what works: %s", hint.SeeStatus)
+		return command.WithHint(err, "no recovery can have run there; to see what works: %s", hint.SeeStatus)
 	case backup == nil && (system.ID == distro.K0s || system.Manager.Managed):
-		return cli.WithHints(err, command.Textf("%s", system.Owner().Restore),
+		return command.WithHints(err, command.Textf("%s", system.Owner().Restore),
 			command.Textf("for the steps with a snapshot of etcd, name it: %s", rerun.Set("--from-file", rerun.File)))
 	case backup == nil:
-		return cli.WithHint(err, "for the exact steps, name a snapshot: %s", rerun.Set("--from-file", rerun.File))
+		return command.WithHint(err, "for the exact steps, name a snapshot: %s", rerun.Set("--from-file", rerun.File))
 	case !system.Known() || system.Plain():
 		makeDirs := slices.Concat([]string{"restore"}, backup, []string{"--out-dir", "restored"}, o.KubeFlags())
-		return cli.WithHint(err, "make a data directory for each member, and get the exact steps: %s", command.New(command.Nothing, makeDirs...))
+		return command.WithHint(err, "make a data directory for each member, and get the exact steps: %s", command.New(command.Nothing, makeDirs...))
 	}
 	screen := o.PlanScreen()
 	cli.ViewSteps(screen, "to let "+system.Name()+" restore it, in this order:",
@@ -70,9 +70,9 @@ func (o *recoverOptions) explainByHand(err error) error {
 		return err
 	}
 	if system.Rancher() && len(o.machines) == 0 && !system.Manager.Managed { // only Kubernetes would have shown it
-		return cli.WithHint(err, "follow the steps above; if Rancher or Cluster API has made these servers, pause the cluster there first")
+		return command.WithHint(err, "follow the steps above; if Rancher or Cluster API has made these servers, pause the cluster there first")
 	}
-	return cli.WithHint(err, "follow the steps above")
+	return command.WithHint(err, "follow the steps above")
 }
 
 // backupArgs returns the flags with which restore and export read the same state, also later. It is nil if none was named.

@@ -23,20 +23,20 @@ func (o *recoverOptions) explainRefusal(err error, nodes []*recover.Remote) erro
 	case errors.As(err, new(*recover.UnusedArchiveError)):
 		return o.explainUnused(err)
 	case errors.Is(err, recover.ErrOther):
-		return cli.WithHints(err, command.Textf("to go on with that one: %s", o.sameWay()), command.Textf("to give it up: %s", o.sameWay("undo")))
+		return command.WithHints(err, command.Textf("to go on with that one: %s", o.sameWay()), command.Textf("to give it up: %s", o.sameWay("undo")))
 	case errors.As(err, &quota):
 		return o.withRaise(err, quota.Needed)
 	case errors.As(err, &missing):
-		return cli.WithHints(err, command.Textf("if its connection failed (see the warning above), fix that, and then run this again: %s", rerun.Same()),
+		return command.WithHints(err, command.Textf("if its connection failed (see the warning above), fix that, and then run this again: %s", rerun.Same()),
 			command.Textf("if you did not name it, add it to the nodes: %s", oneMore),
 			o.leaveOut(missing.Members))
 	case errors.Is(err, recover.ErrNoData): // without data, the nodes may not know all members
-		return cli.WithHints(err, command.Textf("if there is another control plane node, add it, because it may have its data: %s", oneMore),
+		return command.WithHints(err, command.Textf("if there is another control plane node, add it, because it may have its data: %s", oneMore),
 			command.Textf("otherwise name a backup: %s", rerun.Set("--from-file", rerun.File)))
 	case errors.As(err, &managed):
 		return ownersWay(err, cli.OverrideHint)
 	case errors.Is(err, recover.ErrGivenUp):
-		return cli.WithHint(err, "nothing to do; to undo the one before it, which may be long ago, confirm that at a terminal: %s", rerun.Without("--yes"))
+		return command.WithHint(err, "nothing to do; to undo the one before it, which may be long ago, confirm that at a terminal: %s", rerun.Without("--yes"))
 	case errors.Is(err, recover.ErrQuorum):
 		earlier := command.Textf("to take the whole cluster back to a snapshot FILE: %s", rerun.Set("--from-file", rerun.File))
 		if o.source.spec.NamesArchive() {
@@ -53,7 +53,7 @@ func (o *recoverOptions) explainRefusal(err error, nodes []*recover.Remote) erro
 				hints = append(hints, command.Textf("to rebuild only %s from the others: %s", n.Member, command.New(command.Cluster, "member", "replace", n.Member)))
 			}
 		}
-		return cli.WithHints(err, append(hints, undeleteInstead, earlier)...)
+		return command.WithHints(err, append(hints, undeleteInstead, earlier)...)
 	}
 	return err
 }
@@ -69,7 +69,7 @@ func (o *recoverOptions) withRaise(err error, needed int64) error {
 	if len(o.ssh) > 0 {
 		raise = append(raise, "--ssh", strings.Join(o.ssh, ","))
 	}
-	return cli.WithHints(err, command.Textf("raise the quota first: %s", command.New(command.Nothing, raise...)),
+	return command.WithHints(err, command.Textf("raise the quota first: %s", command.New(command.Nothing, raise...)),
 		command.Textf("then run this again: %s", rerun.Same()))
 }
 
@@ -81,15 +81,16 @@ func (o *recoverOptions) explainNode(err error) error {
 		return o.explainUnused(err)
 	}
 	if errors.As(err, new(*recover.DamagedError)) {
-		return cli.WithHints(err, command.Textf("run this on another control plane node: %s", rerun.Same()),
+		return command.WithHints(err, command.Textf("run this on another control plane node: %s", rerun.Same()),
 			command.Textf("if no node has its data, restore a backup: %s", command.New(command.Nothing, "recover", "FILE", "--on-node")))
 	}
 	if unknown, ok := errors.AsType[*recover.UnknownError](err); ok {
-		return cli.WithHints(err, command.Textf("name all nodes, on your own machine: %s", rerun.Set("--ssh", rerun.Login).Without("--on-node", "--from-this-node")),
+		return command.WithHints(err,
+			command.Textf("name all nodes, on your own machine: %s", rerun.Set("--ssh", rerun.Login).Without("--on-node", "--from-this-node")),
 			o.leaveOut(unknown.Members))
 	}
 	if silent, ok := errors.AsType[*recover.SilentError](err); ok {
-		return cli.WithHints(err,
+		return command.WithHints(err,
 			command.Textf("switch it on, or open etcd's peer port on %s; then run this again here: %s", strings.Join(silent.Members, " and "), rerun.Same()),
 			o.leaveOut(silent.Members),
 			command.Textf("to wait for it anyway: %s",
@@ -109,7 +110,7 @@ func (o *recoverOptions) explainUnused(err error) error {
 	}
 	if order, ok := errors.AsType[*recover.OrderError](err); ok {
 		archive := &order.Archive
-		err = cli.WithHint(err, "if the archive is right, restore it: %s",
+		err = command.WithHint(err, "if the archive is right, restore it: %s",
 			rerun.Set("--archive", rerun.From(&archive.Reader.Location)).Set("--archive-name", rerun.From(&archive.ID.Name)).Add("--latest").Without("--from-this-node"))
 	}
 	if unused.NoOtherData {

@@ -77,13 +77,13 @@ func (o *recoverOptions) explainUnreached(err error, tried []node.Target) error 
 	case unreached.None && errors.As(err, new(*node.ManagedError)):
 		return ownersWay(unreached.Err)
 	case unreached.None && isBare && absent.Restore != "":
-		return cli.WithHint(errors.New(err.Error()), "%s", absent.Restore)
+		return command.WithHint(errors.New(err.Error()), "%s", absent.Restore)
 	case unreached.None && isBare:
 		return o.explainBare(errors.New(err.Error()))
 	case !unreached.None || len(o.ssh) > 0:
 		return cli.LoginHint(unreached.Err, tried[0])
 	}
-	return cli.WithHints(errors.Join(errors.New("no control plane node can be reached through a pod"), unreached.Err), bySSH,
+	return command.WithHints(errors.Join(errors.New("no control plane node can be reached through a pod"), unreached.Err), bySSH,
 		command.Textf("or choose another image that has nsenter: %s", rerun.Set("--helper-image", rerun.Image)))
 }
 
@@ -91,13 +91,14 @@ func (o *recoverOptions) explainUnreached(err error, tried []node.Target) error 
 func (o *recoverOptions) explainBare(err error) error {
 	others := command.Textf("name the control plane nodes: %s", rerun.Set("--ssh", rerun.Login))
 	if o.Back || o.onlyLooks {
-		return cli.WithHints(err, others)
+		return command.WithHints(err, others)
 	}
 	rebuild := rerun.Add("--rebuild").Without("--yes", "--lost")
 	if len(o.ssh) != 1 {
 		rebuild = rebuild.Set("--ssh", rerun.Login)
 	}
-	return cli.WithHints(err, command.Textf("if all control plane machines are gone or were reset, rebuild on one: %s", rebuild), command.Textf("otherwise, %s", others))
+	return command.WithHints(err,
+		command.Textf("if all control plane machines are gone or were reset, rebuild on one: %s", rebuild), command.Textf("otherwise, %s", others))
 }
 
 // withMembers adds a pod for each member with a name that has none.
@@ -141,7 +142,7 @@ func (o *recoverOptions) findMain(ctx context.Context) (*connect.Kubernetes, dis
 		return nil, discover.Cluster{}, err
 	}
 	if err != nil {
-		return nil, discover.Cluster{}, cli.WithHints(err, bySSH, command.Textf("to read what to do when quorum is lost: %s", cli.RecoverySteps))
+		return nil, discover.Cluster{}, command.WithHints(err, bySSH, command.Textf("to read what to do when quorum is lost: %s", cli.RecoverySteps))
 	}
 	main, err := k.One()
 	return k, main, err
@@ -173,7 +174,7 @@ func (o *recoverOptions) targets(ctx context.Context, shells *cli.PodShells, fil
 	}
 	targets := o.ssh.Targets(o.Session, main.Pods)
 	if len(targets) == len(o.ssh.Targets(o.Session, nil)) {
-		return nil, cli.WithHints(errors.Join(errors.New("the names for {node} are not known"), err), bySSH)
+		return nil, command.WithHints(errors.Join(errors.New("the names for {node} are not known"), err), bySSH)
 	}
 	return targets, load(main.Pods)
 }

@@ -119,7 +119,7 @@ func (o *recoverOptions) givenFiles() ([]rebuild.Candidate, error) {
 	}
 	set, err := nodefiles.ReadTar(plain)
 	if err != nil {
-		return nil, cli.WithHint(fmt.Errorf("%w: read %s: %w", recover.ErrRefused, o.rebuild.files, err),
+		return nil, command.WithHint(fmt.Errorf("%w: read %s: %w", recover.ErrRefused, o.rebuild.files, err),
 			"pass a tar file of an old node's /etc/kubernetes, without tmp and recover: %s", rerun.Set("--node-files", rerun.File))
 	}
 	return rebuild.GivenFiles(o.rebuild.files, set), nil
@@ -127,7 +127,7 @@ func (o *recoverOptions) givenFiles() ([]rebuild.Candidate, error) {
 
 func (o *recoverOptions) openMachine(ctx context.Context) (*rebuild.Machine, error) {
 	if o.onNode && os.Geteuid() != 0 {
-		return nil, cli.WithHint(fmt.Errorf("%w: --rebuild with --on-node needs root", recover.ErrRefused), "become root, and run this again: %s", rerun.Same())
+		return nil, command.WithHint(fmt.Errorf("%w: --rebuild with --on-node needs root", recover.ErrRefused), "become root, and run this again: %s", rerun.Same())
 	}
 	program, err := o.Builds().Load(ctx, o.NodeProgram(o.program), nil)
 	if err != nil {
@@ -202,29 +202,29 @@ func (o *recoverOptions) explainRebuild(err error) error {
 	)
 	switch {
 	case errors.As(err, new(*rebuild.ResultError)):
-		return cli.WithHint(err, "to see the result, run this again: %s", rerun.Same())
+		return command.WithHint(err, "to see the result, run this again: %s", rerun.Same())
 	case errors.Is(err, context.Canceled):
 	case errors.As(err, &other) && other.UnderWay:
-		return cli.WithHints(err, command.Textf("to go on with that one: %s", o.sameMachine()), command.Textf("to give it up: %s", o.sameMachine("undo")))
+		return command.WithHints(err, command.Textf("to go on with that one: %s", o.sameMachine()), command.Textf("to give it up: %s", o.sameMachine("undo")))
 	case other != nil:
-		return cli.WithHints(err, command.Textf("to restore this backup there: %s", withoutRebuild),
+		return command.WithHints(err, command.Textf("to restore this backup there: %s", withoutRebuild),
 			command.Textf("to start again with a bare machine, run there first: kubeadm reset"))
 	case errors.As(err, &refusal) && refusal.Choose != 0:
-		return cli.WithHint(err, "choose one: %s", map[rebuild.Choice]rerun.Line{
+		return command.WithHint(err, "choose one: %s", map[rebuild.Choice]rerun.Line{
 			rebuild.ChooseName:    rerun.Set("--node-name", rerun.NodeName),
 			rebuild.ChooseAddress: rerun.Set("--node-address", rerun.IP),
 			rebuild.ChooseSocket:  rerun.Set("--cri-socket", rerun.Socket),
 		}[refusal.Choose])
 	case refusal != nil:
-		return cli.WithHints(err, command.Textf("%s", refusal.Next), again)
+		return command.WithHints(err, command.Textf("%s", refusal.Next), again)
 	case errors.As(err, &rejection) && strings.Contains(rejection.Next, "--node-files"):
-		return cli.WithHint(err, "%s: %s", rejection.Next, rerun.Set("--node-files", rerun.File))
+		return command.WithHint(err, "%s: %s", rejection.Next, rerun.Set("--node-files", rerun.File))
 	case rejection != nil:
-		return cli.WithHint(err, "%s", rejection.Next)
+		return command.WithHint(err, "%s", rejection.Next)
 	case errors.Is(err, recover.ErrReturned):
-		return cli.WithHints(err, command.Textf("on the machine, find the cause in /var/log/pods, or in the kubelet's log: journalctl -u kubelet"), again)
+		return command.WithHints(err, command.Textf("on the machine, find the cause in /var/log/pods, or in the kubelet's log: journalctl -u kubelet"), again)
 	case errors.As(err, &unfinished) && !errors.As(err, new(*nodecheck.ObstacleError)):
-		return cli.WithHint(err, "remove the cause, then run this again: %s", rerun.Same())
+		return command.WithHint(err, "remove the cause, then run this again: %s", rerun.Same())
 	}
 	return err
 }

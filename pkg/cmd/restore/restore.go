@@ -233,7 +233,7 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 	began := time.Now()
 	from, err := o.open(ctx)
 	if errors.Is(err, restore.ErrNoScratchSpace) { // the files are on the target's disk
-		return cli.WithHint(err, "nothing was written; choose a folder on a disk with more space: %s", rerun.Set("--out-dir", rerun.Dir).Without("--data-dir"))
+		return command.WithHint(err, "nothing was written; choose a folder on a disk with more space: %s", rerun.Set("--out-dir", rerun.Dir).Without("--data-dir"))
 	}
 	if err != nil {
 		return err

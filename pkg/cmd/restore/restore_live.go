@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
@@ -56,7 +57,7 @@ func (o *restoreOptions) askRunning(ctx context.Context) (found running, err err
 		found.origin.APINodes = append(found.origin.APINodes, node.Node)
 	}
 	if err := found.Check(overview, o.members); err != nil {
-		return running{}, cli.WithHint(fmt.Errorf("read the running cluster: %w", err),
+		return running{}, command.WithHint(fmt.Errorf("read the running cluster: %w", err),
 			"use the members in the snapshot instead: %s", rerun.Without(append([]string{"--live"}, o.HintFlags.Cluster...)...))
 	}
 	if client := reached[0].Reader(ctx, o.Timeout); client != nil {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -23,9 +22,9 @@ func explainPlan(err error) error {
 	case !ok:
 		return err
 	case other.Running == "main":
-		return cli.WithHint(err, "choose the etcd that it came from, such as events: %s", rerun.Set("--etcd", rerun.Etcd))
+		return command.WithHint(err, "choose the etcd that it came from, such as events: %s", rerun.Set("--etcd", rerun.Etcd))
 	}
-	return cli.WithHint(err, "choose the etcd that it came from: %s", rerun.Set("--etcd", rerun.Etcd))
+	return command.WithHint(err, "choose the etcd that it came from: %s", rerun.Set("--etcd", rerun.Etcd))
 }
 
 // askForNames adds the ways out to an error about members without a name.
@@ -47,7 +46,7 @@ func askForNames(err error, members []etcd.Member) error {
 	if len(named) > 0 {
 		hints = append(hints, command.Textf("only if those without a name never started, leave them out: %s", rerun.Set("--initial-cluster", rerun.From(&without))))
 	}
-	return cli.WithHints(err, hints...)
+	return command.WithHints(err, hints...)
 }
 
 // standIn returns a name that shows where a member is.

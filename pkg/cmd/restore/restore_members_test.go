@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -17,7 +17,7 @@ func TestNoMemberOf35IsLeftOutUnasked(t *testing.T) {
 		file := snapshot.File{Version: "3.5.0", Members: []etcd.Member{{ID: 1, Name: "a", PeerURLs: []string{"https://10.0.0.1:2380"}}, joined}}
 		request := restore.Request{Options: restore.Options{OutDir: t.TempDir()}}
 		_, err := restore.PlanDirectories(&file, request)
-		if hinted, ok := errors.AsType[*cli.HintedError](explainPlan(err)); !ok || len(hinted.Hints) != 2 {
+		if hinted, ok := errors.AsType[*command.HintedError](explainPlan(err)); !ok || len(hinted.Hints) != 2 {
 			t.Errorf("learner %t: got %v, want one way with it and one without", learner, err)
 		}
 		request.Stored = []restore.Seat{{Name: "b", PeerURLs: joined.PeerURLs}}

@@ -65,5 +65,5 @@ func refuseObjects(c *cobra.Command, args []string) error {
 	if len(args) > 1 {
 		return cli.Usage(err).Hints(hint)
 	}
-	return cli.WithHints(err, hint)
+	return command.WithHints(err, hint)
 }
