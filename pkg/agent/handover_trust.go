@@ -31,7 +31,7 @@ func newTrust(given []byte, bundles ...[]byte) *Trust {
 	return t
 }
 
-// All returns all certificates that NewTrust got, in PEM.
+// All returns all certificates that newTrust got, in PEM.
 func (t *Trust) All() []byte { return encode(slices.Concat(t.given, slices.Concat(t.bundles...))) }
 
 // Watch returns a context for the requests whose connections Missing judges.

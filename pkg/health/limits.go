@@ -35,7 +35,7 @@ type Limit struct {
 // Limits has the values of all limits by name.
 type Limits map[string]float64
 
-// DefaultLimits returns the values in LimitTable.
+// DefaultLimits returns the values in limitTable.
 func DefaultLimits() Limits {
 	limits := Limits{}
 	for _, l := range limitTable() {

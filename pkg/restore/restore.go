@@ -6,8 +6,8 @@
 // them into place: each appears complete or not at all, and existing data is never overwritten.
 // NextSteps returns the commands that then switch a kubeadm cluster to the new data.
 //
-// PlanArchive finds what to read from an archive for a revision or a time, SnapshotAt makes the
-// snapshot from it, and Prove compares that with hashes of the source. Salvage makes a snapshot
+// PlanArchive finds what to read from an archive for a revision or a time, Advance makes the
+// snapshot from it, and Prove compares that with hashes of the source. SalvageWithLog makes a snapshot
 // from the data directory of a member that no longer runs.
 package restore
 

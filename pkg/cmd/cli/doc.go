@@ -42,9 +42,9 @@
 //
 // # Errors
 //
-// Errors that a user may see are sentinels or types of their package. hintRules in pkg/cmd/cli/fault_hints.go is one
-// ordered list, and the first rule that fits gives the hints. An error's own hints (WithHint, Usagef) come
-// first, and a usage error doesn't compile without one. No rule reads an error's text. Another program's text becomes a
+// Errors that a user may see are sentinels or types of their package, and carry their hints: see pkg/command/hint. The
+// hints for errors of libraries and of the system are in pkg/cmd/cli/fault_foreign.go. Those of command.WithHint and Usagef come
+// first, and a usage error doesn't compile without one. No hint reads an error's text. Another program's text becomes a
 // typed error once, where it arrives. A recovering node sends a code for each sentinel in
 // pkg/recover/remote_failure.go. A test goes through all sentinels.
 //

@@ -74,7 +74,7 @@ func (s Spec) revisionAt(ctx context.Context, database past.Source, at time.Time
 }
 
 // revisionOrEnd is revisionAt, but a time just after the last renewal of a Lease means the database's newest revision: it may
-// have changes after that renewal. For a later time, it returns an [*EndsError] with name.
+// have changes after that renewal. For a later time, it returns an [*endsError] with name.
 func (s Spec) revisionOrEnd(ctx context.Context, database past.Source, at time.Time, name string) (int64, error) {
 	revision, end, err := s.revisionAt(ctx, database, at)
 	if err != nil || !at.After(end) {

@@ -84,7 +84,7 @@ func (e *objectError) Error() string {
 	return "the bucket has no object with that name"
 }
 
-// withObject calls use for the object at an address, with a's access to the store. It returns an ObjectError if there is none.
+// withObject calls use for the object at an address, with a's access to the store. It returns an objectError if there is none.
 func (a Archive) withObject(ctx context.Context, address string, use func(b *store.Bucket, name string) error) (err error) {
 	folder, name := splitAddress(address)
 	if name == "" {

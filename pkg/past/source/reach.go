@@ -86,7 +86,7 @@ func (s Spec) asStart(from Moment) Moment {
 	return from
 }
 
-// checkEnd returns an [*EndsError] for a time that is later than a running writer can be behind.
+// checkEnd returns an [*endsError] for a time that is later than a running writer can be behind.
 func (l *lineage) checkEnd(at time.Time) error {
 	last, end := l.end().Latest()
 	if at.Sub(ended(l.end())) <= stillWrites || at.Sub(end) <= stillWrites {
