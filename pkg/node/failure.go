@@ -11,7 +11,7 @@ import (
 // Failure is an error as a node sends it, or saves it with the result of a job. So its fields never change.
 type Failure struct {
 	Error string
-	// Codes are those of the error's sentinels. They are nil only if the failure was not made by [Sentinels.Pack].
+	// Codes are those of the error's sentinels.
 	Codes []string `json:",omitzero"`
 
 	ByHand  *distro.System  `json:",omitempty"` // of a [ByHandError]
