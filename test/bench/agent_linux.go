@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/client-go/util/cert"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 )
@@ -77,10 +77,9 @@ func (b *agentBench) startStore(ctx context.Context) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	chain, key, err := cert.GenerateSelfSignedCertKey(cluster.LabIP, nil, nil)
-	if err != nil {
-		return nil, err
-	}
+	authority := certs.NewAuthority("store")
+	pair := authority.Issue(certs.Leaf{CommonName: "store", Names: []string{cluster.LabIP}})
+	chain, key := slices.Concat(pair.CertPEM, authority.CertPEM), pair.KeyPEM
 	chainFile, keyFile := filepath.Join(b.dir, "s3.crt"), filepath.Join(b.dir, "s3.key")
 	if err := errors.Join(os.WriteFile(chainFile, chain, 0o600), os.WriteFile(keyFile, key, 0o600), os.MkdirAll(filepath.Join(b.dir, "s3", "bucket"), 0o755)); err != nil {
 		return nil, err

@@ -24,9 +24,9 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
-	"k8s.io/client-go/util/cert"
 	"k8s.io/client-go/util/keyutil"
 
+	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/process"
@@ -89,7 +89,7 @@ func Start(t testing.TB, release Release, apiServerFlags ...string) *ControlPlan
 		return c.Client.Discovery().RESTClient().Get().AbsPath("/readyz").Do(ctx).Error()
 	})
 	manager := start(t, filepath.Join(servers, "kube-controller-manager"), "--kubeconfig="+c.Kubeconfig, "--secure-port=0",
-		"--root-ca-file="+c.file("server.crt"), "--service-account-private-key-file="+c.file("accounts.key"),
+		"--root-ca-file="+c.file("ca.crt"), "--service-account-private-key-file="+c.file("accounts.key"),
 		"--flex-volume-plugin-dir="+c.file("flex"), "--kube-api-qps=200", "--kube-api-burst=200")
 	await(t, manager, func(ctx context.Context) error {
 		_, err := c.Client.CoreV1().ServiceAccounts(metav1.NamespaceDefault).Get(ctx, "default", metav1.GetOptions{})
@@ -166,19 +166,20 @@ func (c *ControlPlane) file(name string) string { return filepath.Join(c.dir, na
 // writeCredentials writes the API server's keys and the kubeconfig, and makes the client.
 func (c *ControlPlane) writeCredentials(t testing.TB, address string) {
 	t.Helper()
-	certificate, key, err := cert.GenerateSelfSignedCertKey("127.0.0.1", nil, nil)
-	must(t, err)
+	authority := certs.NewAuthority("kubernetes")
+	server := authority.Issue(certs.Leaf{CommonName: "kube-apiserver"})
 	accounts, err := keyutil.MakeEllipticPrivateKeyPEM()
 	must(t, err)
 	token := rand.Text()
 	for name, content := range map[string][]byte{
-		"server.crt": certificate, "server.key": key, "accounts.key": accounts, "tokens.csv": []byte(token + ",admin,admin,system:masters\n"),
+		"ca.crt": authority.CertPEM, "server.crt": server.CertPEM, "server.key": server.KeyPEM,
+		"accounts.key": accounts, "tokens.csv": []byte(token + ",admin,admin,system:masters\n"),
 	} {
 		must(t, os.WriteFile(c.file(name), content, 0o600))
 	}
 	c.Kubeconfig = c.file("kubeconfig")
 	must(t, clientcmd.WriteToFile(clientcmdapi.Config{
-		Clusters:       map[string]*clientcmdapi.Cluster{"test": {Server: "https://" + address, CertificateAuthorityData: certificate}},
+		Clusters:       map[string]*clientcmdapi.Cluster{"test": {Server: "https://" + address, CertificateAuthorityData: authority.CertPEM}},
 		AuthInfos:      map[string]*clientcmdapi.AuthInfo{"test": {Token: token}},
 		Contexts:       map[string]*clientcmdapi.Context{"test": {Cluster: "test", AuthInfo: "test"}},
 		CurrentContext: "test",
