@@ -2,10 +2,8 @@ package connect
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,7 +13,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
@@ -146,14 +143,12 @@ func TestHelperPullsAnImage(t *testing.T) {
 
 // If the API server can't read its etcd, the error is not that an image is missing.
 func TestHelperWithABrokenAPIServer(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusGatewayTimeout)
-		_ = json.NewEncoder(w).Encode(metav1.Status{Status: metav1.StatusFailure, Code: http.StatusGatewayTimeout, Reason: metav1.StatusReasonTimeout, Message: "request did not complete within requested timeout"})
-	}))
-	t.Cleanup(server.Close)
+	server := apiserver.New()
+	server.Refuse = func(*http.Request) error {
+		return apiserver.Error(http.StatusGatewayTimeout, "request did not complete within requested timeout")
+	}
 	o := testOpener(t, execDialer{noShell}, relayCluster())
-	o.Kubernetes.Host, o.Transport = server.URL, Helper
+	o.Kubernetes.Host, o.Transport = server.Start(t), Helper
 	if _, err := o.openOne(t); !errors.Is(err, tunnel.ErrUnreachable) || errors.Is(err, ErrHelperImage) {
 		t.Errorf("got %v", err)
 	}

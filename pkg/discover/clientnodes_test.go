@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +15,8 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // withArgs gives a node the annotation of a k3s server with these flags.
@@ -50,15 +51,14 @@ func (c withAddons) RESTClient() rest.Interface { return c.rest }
 // addonClient returns a client that answers the request for Addons with a status, and one Addon below home.
 func addonClient(t *testing.T, status int, home string, objects []runtime.Object) Client {
 	t.Helper()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/apis/k3s.cattle.io/v1/namespaces/kube-system/addons" {
-			t.Errorf("request for %s", r.URL)
+	server := apiserver.New()
+	server.Answer("GET /apis/k3s.cattle.io/v1/namespaces/kube-system/addons", func(*http.Request) (string, error) {
+		if status != http.StatusOK {
+			return "", apiserver.Error(status, http.StatusText(status))
 		}
-		w.WriteHeader(status)
-		_, _ = fmt.Fprintf(w, `{"items":[{"spec":{"source":%q}}]}`, home+"/server/manifests/rolebindings.yaml")
-	}))
-	t.Cleanup(server.Close)
-	return withAddons{fake.NewClientset(objects...).CoreV1(), coreclient.NewForConfigOrDie(&rest.Config{Host: server.URL}).RESTClient()}
+		return fmt.Sprintf(`{"items":[{"spec":{"source":%q}}]}`, home+"/server/manifests/rolebindings.yaml"), nil
+	})
+	return withAddons{fake.NewClientset(objects...).CoreV1(), coreclient.NewForConfigOrDie(&rest.Config{Host: server.Start(t)}).RESTClient()}
 }
 
 func TestAnnotationsChooseNoPath(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 func TestCaughtUp(t *testing.T) {
@@ -31,15 +32,15 @@ func TestCaughtUp(t *testing.T) {
 		"/api/v1/nodes/stale/proxy/runningpods/": {pod("db-stale", "new-uid")},
 		"/api/v1/podsspec.nodeName=stale":        {pod("db-stale", "old-uid")},
 	}
-	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	api := apiserver.New()
+	api.Answer("GET /", func(r *http.Request) (string, error) {
 		pods, ok := pages[r.URL.Path+r.FormValue("fieldSelector")]
 		if !ok {
-			w.WriteHeader(http.StatusBadGateway)
-			return
+			return "", apiserver.Error(http.StatusBadGateway, "the kubelet doesn't answer")
 		}
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = fmt.Fprintf(w, `{"items":[%s]}`, strings.Join(pods, ","))
-	}))
+		return `{"items":[` + strings.Join(pods, ",") + `]}`, nil
+	})
+	server := httptest.NewTLSServer(api)
 	defer server.Close()
 	n := &Node{nodecheck.Node{Kubernetes: t.TempDir(), APIServer: server.Listener.Addr().String()}}
 	put(t, n.Kubernetes, map[string]string{"admin.conf": adminConfig})

@@ -24,6 +24,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
@@ -310,12 +311,13 @@ func TestRemaining(t *testing.T) {
 func TestOlderKubeadmFindsItsSocket(t *testing.T) {
 	t.Parallel()
 	patches := make(chan string, 2)
-	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		patch, _ := io.ReadAll(r.Body) // a part of it differs
+	api := apiserver.New()
+	api.Answer("/", func(r *http.Request) (string, error) {
+		patch, err := io.ReadAll(r.Body)
 		patches <- r.URL.Path + " " + string(patch)
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, "{}") // the client reports that
-	}))
+		return "{}", err
+	})
+	server := httptest.NewTLSServer(api)
 	defer server.Close()
 	s := newSite(t)
 	s.put(recordFile, "")

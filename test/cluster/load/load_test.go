@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"path"
 	"strings"
 	"sync/atomic"
@@ -15,6 +14,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/client-go/rest"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
 // lateAPI serves the namespace's default service account from request number comesAt
@@ -22,33 +23,21 @@ import (
 func lateAPI(t *testing.T, comesAt int64) *rest.Config {
 	t.Helper()
 	var asked atomic.Int64
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		there := asked.Load() >= comesAt
+	server := apiserver.New()
+	server.Answer("/", func(r *http.Request) (string, error) {
 		switch {
-		case strings.HasSuffix(r.URL.Path, "/serviceaccounts/default"):
-			if there = asked.Add(1) >= comesAt; !there {
-				refuse(w, http.StatusNotFound, "NotFound", `serviceaccounts \"default\" not found`)
-				return
-			}
-		case strings.HasSuffix(r.URL.Path, "/pods") && !there:
-			refuse(w, http.StatusForbidden, "Forbidden", `pods \"p\" is forbidden: error looking up service account load/default: serviceaccount \"default\" not found`)
-			return
+		case strings.HasSuffix(r.URL.Path, "/serviceaccounts/default") && asked.Add(1) < comesAt:
+			return "", apiserver.Error(http.StatusNotFound, `serviceaccounts "default" not found`)
+		case strings.HasSuffix(r.URL.Path, "/pods") && asked.Load() < comesAt:
+			return "", apiserver.Error(http.StatusForbidden,
+				`pods "p" is forbidden: error looking up service account load/default: serviceaccount "default" not found`)
+		case r.Method == http.MethodGet:
+			return `{"metadata":{"name":"` + path.Base(r.URL.Path) + `"}}`, nil
 		}
-		if r.Method == http.MethodGet {
-			_, _ = io.WriteString(w, `{"metadata":{"name":"`+path.Base(r.URL.Path)+`"}}`)
-			return
-		}
-		sent, _ := io.ReadAll(r.Body) // read the whole request before answering
-		_, _ = w.Write(sent)
-	}))
-	t.Cleanup(server.Close)
-	return &rest.Config{Host: server.URL, ContentConfig: rest.ContentConfig{ContentType: "application/json"}}
-}
-
-func refuse(w http.ResponseWriter, code int, reason, message string) {
-	w.WriteHeader(code)
-	_, _ = io.WriteString(w, `{"kind":"Status","apiVersion":"v1","status":"Failure","reason":"`+reason+`","message":"`+message+`"}`)
+		sent, err := io.ReadAll(r.Body)
+		return string(sent), err
+	})
+	return &rest.Config{Host: server.Start(t), ContentConfig: rest.ContentConfig{ContentType: "application/json"}}
 }
 
 func TestRunWaitsForTheServiceAccount(t *testing.T) {
