@@ -59,7 +59,7 @@ func (n *Remote) Send(ctx context.Context, b RemoteBackup) (*Review, error) {
 		return nil, err
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", ErrRefused, n.Member, err)
+		return nil, backupRefusal(n.Member, err)
 	}
 	return review, nil
 }

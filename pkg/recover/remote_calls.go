@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
@@ -16,7 +17,7 @@ import (
 var (
 	lookCall    = newCall[none, lookAnswer]("look")
 	trailCall   = newCall[none, Trail]("trail")
-	receiveCall = newCall[RemoteBackup, *Review]("receive")
+	receiveCall = newCall[RemoteBackup, *Review]("receive", backupFlaws...)
 	discardCall = newCall[none, none]("discard")
 	askCall     = newCall[[]string, PeerAnswers]("ask") // the members at some peer URLs
 	needsCall   = newCall[RemoteJob, Needs]("needs")
@@ -30,8 +31,8 @@ var (
 // none is a request or an answer without content.
 type none struct{}
 
-func newCall[Q, A any](name string) node.Call[Q, A] {
-	return node.Call[Q, A]{Args: []string{"recover", "serve", name}, Sentinels: sentinels}
+func newCall[Q, A any](name string, more ...node.Sentinel) node.Call[Q, A] {
+	return node.Call[Q, A]{Args: []string{"recover", "serve", name}, Sentinels: slices.Concat(sentinels, more)}
 }
 
 // Work does a node's part in a recovery. It returns a proof on the node that has to make one.
@@ -93,7 +94,9 @@ func serveLook(ctx context.Context, n *Node, journal *Journal, _ none) (a lookAn
 	return a, err
 }
 
-func serveTrail(ctx context.Context, n *Node, _ *Journal, _ none) (Trail, error) { return n.ownTrail(ctx) }
+func serveTrail(ctx context.Context, n *Node, _ *Journal, _ none) (Trail, error) {
+	return n.ownTrail(ctx)
+}
 
 func serveReceive(ctx context.Context, b RemoteBackup, data io.Reader, send func(*Review) error) error {
 	n, _, err := Here()

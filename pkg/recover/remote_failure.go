@@ -1,9 +1,16 @@
 package recover
 
 import (
+	"errors"
+	"fmt"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 )
 
 // sentinels are the errors that a caller recognizes in a node's failure. Nodes save the codes with a job's result, so they
@@ -21,6 +28,27 @@ var sentinels = node.Sentinels{
 	{Code: "unsupported", Err: nodecheck.ErrUnsupported},
 	{Code: "no-old-data", Err: ErrNoOldData},
 	{Code: "locked", Err: lock.ErrHeld},
+}
+
+// backupFlaws are the errors for which a node refuses a backup, and whose hints the caller gives.
+var backupFlaws = node.Sentinels{
+	{Code: "partial", Err: ErrPartial},
+	{Code: "hash", Err: restore.ErrHash},
+	{Code: "fork", Err: restore.ErrFork},
+	{Code: "gap", Err: restore.ErrGap},
+	{Code: "damaged", Err: snapshot.ErrDamaged},
+}
+
+// backupRefusal returns the error of a node that has not taken a backup. Of a flaw, it keeps only the hint: whatever the
+// node has found, the outcome is a refusal.
+func backupRefusal(member string, err error) error {
+	for _, flaw := range backupFlaws {
+		if errors.Is(err, flaw.Err) {
+			ways := hint.Failure{Err: flaw.Err}.Ways(hint.Own, hint.File)
+			return command.WithHints(fmt.Errorf("%w: %s: %s", ErrRefused, member, err.Error()), ways...)
+		}
+	}
+	return fmt.Errorf("%w: %s: %w", ErrRefused, member, err)
 }
 
 // result is how a job has ended. A node saves it.

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 // endsWith returns the error of a recovery whose one node has saved this result.
@@ -36,6 +39,20 @@ func TestSentinelsArrive(t *testing.T) {
 		text, _ := json.Marshal(failedWith(err))
 		if got := endsWith(t, string(text)); got == nil || got.Error() != err.Error() || codesOf(got) != codesOf(err) {
 			t.Errorf("%s arrives as %v", text, got)
+		}
+	}
+}
+
+// Only the node sees what is wrong with the state of an archive. To run the command again would not help.
+func TestARefusedBackupKeepsItsHint(t *testing.T) {
+	ways := func(err error) string { return fmt.Sprint(hint.Failure{Err: err}.Ways(hint.Own, hint.File)) }
+	for _, flaw := range backupFlaws {
+		n := &Remote{shell: func(_ context.Context, _ string, in io.Reader, out io.Writer) error {
+			return answer(receiveCall, in, out, nil, fmt.Errorf("in other words: %w", flaw.Err))
+		}}
+		_, err := n.Send(t.Context(), RemoteBackup{Size: 1, Snapshot: strings.NewReader("x")})
+		if !errors.Is(err, ErrRefused) || errors.Is(err, flaw.Err) || ways(err) != ways(flaw.Err) {
+			t.Errorf("%s arrives as %v, with the hints %s", flaw.Code, err, ways(err))
 		}
 	}
 }
