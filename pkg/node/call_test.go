@@ -83,6 +83,9 @@ func TestErrorsKeepTheirIdentity(t *testing.T) {
 	if absent, ok := errors.AsType[*discover.NotFoundError](arrives(&discover.NotFoundError{Restore: "copy it"})); !ok || absent.Restore != "copy it" {
 		t.Errorf("not found: %+v", absent)
 	}
+	if absent, ok := errors.AsType[*discover.NotFoundError](arrives(&discover.NotFoundError{})); !ok || absent.Instead.IsZero() {
+		t.Errorf("its hint would be empty: %+v", absent)
+	}
 }
 
 // The caller must not take any of these for an answer: the node may or may not have acted.

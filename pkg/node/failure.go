@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
@@ -66,7 +67,8 @@ func (s Sentinels) Unpack(f Failure) error {
 		}
 	}
 	if slices.Contains(f.Codes, noEtcd) {
-		e.causes = append(e.causes, &discover.NotFoundError{Reason: "the node runs none", Restore: f.Restore}) // the text has the reason
+		absent := &discover.NotFoundError{Reason: "the node runs none", Instead: hint.LookOnNode, Restore: f.Restore} // the text has the reason
+		e.causes = append(e.causes, absent)
 	}
 	return e
 }
