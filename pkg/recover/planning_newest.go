@@ -22,7 +22,7 @@ type survivingData struct {
 	Err      error // why Trail is not known
 }
 
-// archiveComparison is what the known archives have beyond a [Survivor].
+// archiveComparison is what the known archives have beyond a [survivingData].
 type archiveComparison struct {
 	// Newer is the newest state that can be restored, if that is in an archive, and Known is that archive. The caller closes it.
 	Newer *source.Plan

@@ -42,7 +42,7 @@ func readSnapshot(ctx context.Context, from *source.Restorable, candidates []Can
 	return b, b.choose(ctx, data, candidates, now)
 }
 
-// readArchive is [ReadFile] for a state of an archive. Without candidates, it takes those of the archive. The data is
+// readArchive is [readSnapshot] for a state of an archive. Without candidates, it takes those of the archive. The data is
 // kept in scratch meanwhile, encrypted.
 func readArchive(ctx context.Context, from *source.Plan, scratch string, candidates []Candidate, now time.Time) (_ *Backup, err error) {
 	if candidates == nil {
