@@ -96,6 +96,7 @@ func TestDeadEndsAreLeftOut(t *testing.T) {
 		{"backup", own("first: %s; then run it: %s", rerun.Add("--latest"), rerun.Add("--yes")), []string{"run it: kubectl etcd backup --yes"}},
 		{"verify", own("first: %s; or: %s", rerun.Overrule(rerun.NoChecksum), rerun.Overrule(rerun.Unprotected)),
 			[]string{"or: kubectl etcd verify --overrule unprotected"}},
+		{"recover undo", own("ask its owner; %s", cli.OverrideHint), []string{"ask its owner", "see what is wrong: kubectl etcd status"}},
 		{"backup", own("ask: %s; or wait: %s", command.New(command.Nothing, "rollout"), rerun.Same()), []string{"wait: kubectl etcd backup"}},
 		{"backup -f 'a; b --force'", own("replace it: %s", rerun.Add("--overwrite")), []string{"replace it: kubectl etcd backup --file 'a; b --force' --overwrite"}},
 		{"tail --archive a --since 5", source.ErrNoChanges, []string{"run this: kubectl etcd tail --archive a"}},

@@ -17,7 +17,7 @@ type overrule struct {
 	risks    []string // each check with its risk
 
 	list      *[]string // nil if the command has none
-	listNames []string  // nil if the command checks them itself
+	listNames []string
 	listUsage string
 
 	given []string
@@ -31,8 +31,8 @@ func AddCheck(flags *pflag.FlagSet, off *bool, check rerun.Check, risk string) {
 	f.Usage = o.usage()
 }
 
-// AddOverruleList collects the other names of --overrule in list, and refuses those that are not in names, unless that is
-// nil. usage ends with a colon and the names. A [Mode] names the whole list as overrule.
+// AddOverruleList collects the other names of --overrule in list, and refuses those that are not in names.
+// usage ends with a colon and the names. A [Mode] names the whole list as overrule.
 func AddOverruleList(flags *pflag.FlagSet, list *[]string, names []string, usage string) {
 	f, o := addOverrule(flags)
 	o.list, o.listNames, o.listUsage = list, names, usage
@@ -64,9 +64,6 @@ func (o *overrule) usage() string {
 
 // check refuses a value with a name that the command doesn't know.
 func (o *overrule) check(names string) error {
-	if o.list != nil && o.listNames == nil {
-		return nil
-	}
 	known := slices.Concat(o.listNames, o.checks)
 	for name := range strings.SplitSeq(names, ",") {
 		if !slices.Contains(known, name) {
@@ -78,14 +75,16 @@ func (o *overrule) check(names string) error {
 
 // Set implements [pflag.Value].
 func (o *overrule) Set(names string) error {
+	if names == "" { // refuseEmpty has the better message
+		return nil
+	}
 	if err := o.check(names); err != nil {
 		return err
 	}
 	for name := range strings.SplitSeq(names, ",") {
-		switch {
-		case slices.Contains(o.checks, name):
+		if slices.Contains(o.checks, name) {
 			*o.switches[name] = true
-		case name != "":
+		} else {
 			*o.list = append(*o.list, name)
 		}
 		o.given = append(o.given, name)

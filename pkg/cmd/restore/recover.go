@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -143,8 +144,12 @@ func (o *recoverOptions) addRunFlags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&o.Lost, "lost", nil, "`MEMBERS` whose nodes are switched off; separate them with commas")
 	c.Flags().IntVar(&o.Port, "port", recover.DefaultPort, "`PORT` where the control plane nodes reach each other")
 	c.Flags().DurationVar(&o.GiveUpAfter, "give-up-after", 10*time.Minute, "go back to the old data if the control plane doesn't start within this `TIME`")
-	cli.AddOverruleList(c.Flags(), &o.overrule, nil,
-		"go on although these `CHECKS` fail: certificate, kubelet, encryption-config, port, peer-port, restart, lost, ca, version, flags, archive")
+	var checks []string
+	for _, kind := range nodecheck.Uncertain() {
+		checks = append(checks, string(kind))
+	}
+	checks = append(checks, archiveCheck)
+	cli.AddOverruleList(c.Flags(), &o.overrule, checks, "go on although these `CHECKS` fail: "+strings.Join(checks, ", "))
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the nodes and the backup, but stop and restore nothing")
 }
 
@@ -153,11 +158,8 @@ func (o *recoverOptions) run(ctx context.Context) error {
 		return err
 	}
 	for _, name := range o.overrule {
-		switch kind := nodecheck.ObstacleKind(name); {
-		case slices.Contains(nodecheck.Uncertain(), kind):
-			o.Overruled = append(o.Overruled, kind)
-		case name != archiveCheck:
-			return cli.RunThis(cli.Usagef("--overrule %q is not one of %q", name, append(nodecheck.Uncertain(), archiveCheck)), rerun.Set("--overrule", rerun.Choice))
+		if name != archiveCheck {
+			o.Overruled = append(o.Overruled, nodecheck.ObstacleKind(name))
 		}
 	}
 	if o.onNode && len(o.ssh) > 0 {
