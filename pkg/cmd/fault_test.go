@@ -176,6 +176,17 @@ func TestEverySentinelHasAHint(t *testing.T) {
 	}
 }
 
+// A node sends no way out with it.
+func TestNoEtcdOnANodeHasNoEmptyHint(t *testing.T) {
+	t.Parallel()
+	s, _, _ := clitest.NewSession(nil)
+	var none node.Sentinels
+	f := s.Explain(none.Unpack(none.Pack(&discover.NotFoundError{Reason: "it is a worker"})), "kubectl etcd recover")
+	if f.Code != cli.ExitNotFound || len(f.Hints) > 0 {
+		t.Errorf("exit code %d, with the hints %q", f.Code, f.Hints)
+	}
+}
+
 // A privileged pod is no relay, so --helper can't replace it.
 func TestHintForAPrivilegedPod(t *testing.T) {
 	s, _, _ := clitest.NewSession(nil)

@@ -277,5 +277,7 @@ func listingNotes(listings []listing, clusters []Cluster, options Options) []str
 	return slices.Compact(notes)
 }
 
-// Hint implements [hint.Error].
-func (e *NotFoundError) Hint() hint.Hint { return hint.Cluster.Say("%s", e.Instead) }
+// Hint implements [hint.Error]. Its way is empty for an error that has come from a node, and is then not printed.
+func (e *NotFoundError) Hint() hint.Hint {
+	return hint.Cluster.Choose(func(hint.Failure) []command.Text { return []command.Text{e.Instead} })
+}
