@@ -47,7 +47,7 @@ func newAgentStatusCommand(s *cli.Session) *cobra.Command {
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := o.Target.Complete(nil); err != nil {
-				return command.WithHints(err, command.Textf("on a control plane node, this shows its agent too: %s", command.New(command.Nothing, "status", "--on-node")))
+				return err
 			}
 			return o.run(c.Context())
 		},
