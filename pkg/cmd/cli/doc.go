@@ -12,8 +12,10 @@
 //
 // # Advice leads out
 //
-// pkg/cmd/cli/deadend.go removes each clause of a hint whose command is the one that ran, lacks a flag, or is hidden.
-// Only rerun.Same and rerun.Elsewhere may repeat a command. A view passes its fix through Session.LeadOut.
+// An error has one hint for all commands. So deadend.go removes each step of it, up to a "; ", whose command is the one
+// that ran, is hidden, or doesn't accept one of the flags or checks. It gives the command's words to pflag, and reads no
+// printed line. If nothing is left to run, it names status or the command's help. Only rerun.Same and rerun.Elsewhere
+// may repeat a command. A view passes its fix through Session.LeadOut.
 // pkg/deadline gives one cause for a failed connection, and -v shows the whole error.
 //
 // Other values in printed commands go through command.Quote. A test finds the places that forget it.
@@ -42,11 +44,18 @@
 //
 // # Errors
 //
-// Errors that a user may see are sentinels or types of their package, and carry their hints: see pkg/command/hint. The
-// hints for errors of libraries and of the system are in pkg/cmd/cli/fault_foreign.go. Those of command.WithHint and Usagef come
-// first, and a usage error doesn't compile without one. No hint reads an error's text. Another program's text becomes a
-// typed error once, where it arrives. A recovering node sends a code for each sentinel in
-// pkg/recover/remote_failure.go. A test goes through all sentinels.
+// Errors that a user may see are sentinels or types of their package, and carry their hints: a sentinel is declared
+// with hint.New or hint.Wrap, and a type has a method Hint. Code that knows more about one occurrence uses
+// command.WithHint, and a usage error (Usagef) doesn't compile without a hint. fault_foreign.go has the hints for the
+// errors of libraries and the system. A test goes through all sentinels.
+//
+// Of the hints in one chain, Session.Explain shows the one with the lowest hint.Rank, and of two with one rank the
+// outer one. It finds them by Unwrap, so a type that matches a sentinel only by a method Is needs its own Hint. A hint
+// may depend on the command, its flags and the rest of the chain (hint.Failure), but not on the error's text. Another
+// program's text becomes a typed error once, where it arrives. fault.go chooses the exit code.
+//
+// A node sends its error as a node.Failure, without hints. The caller gets the text, the types that Failure names, and
+// the sentinels that the node.Call lists, which bring their hints again.
 //
 // Private keys are hidden in every error, hint, notice and log line, by pkg/input.
 package cli
