@@ -90,10 +90,10 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 
 // refuseDeployment returns [agent.ErrDeployment] with the steps that remove it.
 func refuseDeployment(namespace, name string) error {
-	namespace, name = command.Quote(namespace), command.Quote(name)
 	return command.WithHints(agent.ErrDeployment,
-		command.Textf("note its archive, keys and rules, which a new agent needs: kubectl get deployment -n %s %s -o yaml", namespace, name),
-		command.Textf("then stop its backup: kubectl delete deployment -n %s %s", namespace, name))
+		command.Textf("note its archive, keys and rules, which a new agent needs: kubectl get deployment -n %s %s -o yaml",
+			command.Quote(namespace), command.Quote(name)),
+		command.Textf("then stop its backup: kubectl delete deployment -n %s %s", command.Quote(namespace), command.Quote(name)))
 }
 
 // nameAgent sets the agent's name and namespace, unless the user has given its name.

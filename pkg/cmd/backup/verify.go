@@ -196,8 +196,9 @@ func (o *verifyOptions) printArchive(found verify.Result, whole outcome, archive
 		}
 	})
 	if slices.ContainsFunc(found.Timelines, verify.Timeline.NeedsIndex) {
-		reindex := command.New(command.Nothing, slices.Concat([]string{"index", "--repair"}, archive.Args(), etcdArgs(o.etcd))...)
-		o.Noticef("%s", command.Textf("hint: add correct indexes, which replaces and deletes nothing: %s", reindex).With(o.HintFlags))
+		reindex := slices.Concat([]string{"index", "--repair"}, archive.Args(), etcdArgs(o.etcd))
+		o.Noticef("%s", command.Textf("hint: add correct indexes, which replaces and deletes nothing: %s",
+			command.New(command.Nothing, reindex...)).With(o.HintFlags))
 	}
 	return err
 }
