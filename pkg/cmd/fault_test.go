@@ -61,7 +61,8 @@ var sentinels = map[string]error{
 	"past.ErrForgotten": past.ErrForgotten, "past.ErrTooMany": past.ErrTooMany, "past.ErrNotDeleted": past.ErrNotDeleted, "past.ErrNoClock": past.ErrNoClock, "past.ErrNoPrefix": past.ErrNoPrefix,
 	"undelete.ErrTerminating": undelete.ErrTerminating, "undelete.ErrOtherCluster": undelete.ErrOtherCluster, "undelete.ErrGone": undelete.ErrGone, "undelete.ErrCollector": undelete.ErrCollector,
 	"check.ErrUnsupported": nodecheck.ErrUnsupported, "recover.ErrOther": recover.ErrOther, "recover.ErrQuorum": recover.ErrQuorum,
-	"recover.ErrRefused": recover.ErrRefused, "recover.ErrReturned": recover.ErrReturned, "recover.ErrLate": recover.ErrLate, "recover.ErrUndone": recover.ErrUndone,
+	"check.ErrRefused": nodecheck.ErrRefused, "agent.ErrDeployment": agent.ErrDeployment, "input.ErrNotText": input.ErrNotText,
+	"recover.ErrReturned": recover.ErrReturned, "recover.ErrLate": recover.ErrLate, "recover.ErrUndone": recover.ErrUndone,
 	"recover.ErrPartial": recover.ErrPartial, "recover.ErrNoData": recover.ErrNoData, "check.ErrNoData": nodecheck.ErrNoData,
 	"recover.ErrNoOldData": recover.ErrNoOldData, "recover.ErrCorrupt": recover.ErrCorrupt, "recover.ErrNodes": recover.ErrNodes, "recover.ErrUnknown": recover.ErrUnknown,
 	"registry.ErrEncrypted": registry.ErrEncrypted, "registry.ErrDamaged": registry.ErrDamaged,
@@ -137,6 +138,8 @@ var within = map[string]bool{
 
 	"undelete.ErrMayBeCopy": true, "hashes.ErrUnconfirmed": true, // undelete and revert add their own hints
 
+	"agent.ErrDeployment": true, // agent adds the steps that remove it
+
 	// health --replay adds its own hints.
 	"health.ErrNotRecording": true, "health.ErrDamagedRecording": true, "health.ErrNewerRecording": true, "health.ErrLargeRecording": true,
 }
@@ -177,12 +180,12 @@ func TestEverySentinelHasAHint(t *testing.T) {
 }
 
 // A node sends no way out with it.
-func TestNoEtcdOnANodeHasNoEmptyHint(t *testing.T) {
+func TestNoEtcdOnANodeHasAHint(t *testing.T) {
 	t.Parallel()
 	s, _, _ := clitest.NewSession(nil)
 	var none node.Sentinels
 	f := s.Explain(none.Unpack(none.Pack(&discover.NotFoundError{Reason: "it is a worker"})), "kubectl etcd recover")
-	if f.Code != cli.ExitNotFound || len(f.Hints) > 0 {
+	if f.Code != cli.ExitNotFound || len(f.Hints) != 1 || !strings.HasSuffix(f.Hints[0], "status --on-node") {
 		t.Errorf("exit code %d, with the hints %q", f.Code, f.Hints)
 	}
 }

@@ -45,7 +45,7 @@ func TestAliases(t *testing.T) {
 }
 
 func TestNothingElseParsesYAML(t *testing.T) {
-	parses := regexp.MustCompile(`\b(util)?yaml\.(Unmarshal|YAMLToJSON|ToJSON|NewYAML|NewDecoder)` +
+	parses := regexp.MustCompile(`\b(util)?yaml\.(Unmarshal|YAMLToJSON|ToJSON|NewYAML(To|Or)|NewDecoder)` +
 		`|clientcmd\.(Load|BuildConfig|RESTConfigFrom|NewClientConfigFromBytes)`)
 	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
 		dir := filepath.Base(filepath.Dir(path))

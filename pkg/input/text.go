@@ -2,16 +2,17 @@ package input
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"io/fs"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
 // ErrNotText means that a file is binary, or has an encoding that no byte order mark announces.
-var ErrNotText = errors.New("it has zero bytes, so it is binary, or UTF-16 without a byte order mark: want text in UTF-8")
+var ErrNotText = hint.New("it has zero bytes, so it is binary, or UTF-16 without a byte order mark: want text in UTF-8", wrongFile)
 
 // Decoded returns a text in UTF-8 without its byte order mark. Only that mark decides: a text without one is left as it is.
 func Decoded(r io.Reader) io.Reader {

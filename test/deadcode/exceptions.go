@@ -14,6 +14,7 @@ var exceptions = map[string]string{
 	"pkg/node/nodetest":               supportsTests,
 	"pkg/recover/rebuild/fittingtest": supportsTests,
 	"pkg/registry/registrytest":       supportsTests,
+	"pkg/undelete/undeletetest":       supportsTests,
 
 	"pkg/discover.Secret.Format":      hidesSecret,
 	"pkg/discover.Secret.MarshalText": hidesSecret,

@@ -47,6 +47,7 @@ type call struct {
 	accepted bool           // the command has all the flags
 	line     Line
 	flags    []*pflag.Flag
+	dash     int      // how many arguments come before "--", or -1
 	work     []string // the flags that decide what is done, with their values, sorted
 }
 
@@ -60,6 +61,10 @@ func (s *Session) callOf(argv []string) call {
 		c, set := call{command: x.command, line: Line{Getenv: s.Getenv, given: map[string]string{}}}, x.flagSet()
 		err := set.ParseAll(argv[len(path):], c.add)
 		c.accepted, c.line.Args = err == nil || errors.Is(err, pflag.ErrHelp), set.Args()
+		c.dash = set.ArgsLenAtDash()
+		if x.command.FParseErrWhitelist.UnknownFlags { // the parser has left those out
+			c.work = slices.Clone(argv)
+		}
 		slices.Sort(c.work)
 		return c
 	}
@@ -81,5 +86,6 @@ func (c *call) add(f *pflag.Flag, value string) error {
 
 // repeats reports whether c does the same work as other.
 func (c call) repeats(other call) bool {
-	return c.command == other.command && slices.Equal(c.line.Args, other.line.Args) && slices.Equal(c.work, other.work)
+	sameArgs := c.dash == other.dash && slices.Equal(c.line.Args, other.line.Args)
+	return c.command == other.command && sameArgs && slices.Equal(c.work, other.work)
 }

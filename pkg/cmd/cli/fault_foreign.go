@@ -20,7 +20,9 @@ import (
 // foreignHints are for the errors of libraries and of the system, which can't carry a hint, and for what only a distribution's
 // own files explain.
 func foreignHints(system distro.System) []hint.Hint {
-	is := func(sentinel error) func(hint.Failure) bool { return func(f hint.Failure) bool { return f.Is(sentinel) } }
+	is := func(sentinel error) func(hint.Failure) bool {
+		return func(f hint.Failure) bool { return f.Is(sentinel) }
+	}
 	return []hint.Hint{
 		hint.Own.Choose(expiredAPIServer),
 		hint.Cause.Say("you gave a key in place of a file: save it in a file, and pass that file's name").If(hasKeyAsPath),

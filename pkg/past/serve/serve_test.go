@@ -406,7 +406,7 @@ func TestErrors(t *testing.T) {
 	if got, want := list("secrets"), "secrets are encrypted in etcd, and can't be read without the API server's key"; got != want {
 		t.Errorf("%s; want %s", got, want)
 	}
-	if got, want := list("pods"), "read /registry/pods/shop/a: decode stored object: "; !strings.HasPrefix(got, want) {
+	if got, want := list("pods"), "read /registry/pods/shop/a: the value is damaged: "; !strings.HasPrefix(got, want) {
 		t.Errorf("%s; want %s", got, want)
 	}
 	_, err := kubernetes.NewForConfigOrDie(config(t, s)).RESTClient().Get().AbsPath("/openapi/v3").DoRaw(t.Context()) // kubectl explain

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -80,11 +81,11 @@ func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			shell := func(_ context.Context, _ string, request io.Reader, answer io.Writer) (err error) {
+			shell := func(_ context.Context, script string, request io.Reader, answer io.Writer) (err error) {
 				if time.Since(began) < c.lasts {
 					return c.failure
 				}
-				if request != nil {
+				if strings.HasSuffix(script, ServeCommand) {
 					err = answerWith(request, answer, State{}, nil)
 				} else {
 					_, err = io.WriteString(answer, "x86_64")
@@ -101,8 +102,8 @@ func TestOpenWhileAnAPIServerRestarts(t *testing.T) {
 // By SSH, a login script may print something, and a name may lead to the node of another cluster.
 func TestOpenBySSH(t *testing.T) {
 	program := fakeProgram(t)
-	shell := func(_ context.Context, _ string, request io.Reader, answer io.Writer) (err error) {
-		if request != nil {
+	shell := func(_ context.Context, script string, request io.Reader, answer io.Writer) (err error) {
+		if strings.HasSuffix(script, ServeCommand) {
 			_, _ = io.WriteString(answer, "Welcome!\n")
 			err = answerWith(request, answer, State{Member: "node0", Host: "10.0.0.1"}, nil)
 		} else {
