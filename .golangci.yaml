@@ -148,6 +148,7 @@ linters:
             - pkg: github.com/kubectl-etcd/kubectl-etcd/pkg/
               desc: what is done with a member is not connect's
           allow:
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/advice$ # for the words of a hint
             - github.com/kubectl-etcd/kubectl-etcd/pkg/command$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun$
@@ -248,6 +249,7 @@ linters:
           allow:
             - $gostd
             - github.com/klauspost/compress/zstd
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint$
         tune-is-pure: # the measuring is given to it as funcs
           list-mode: strict
           files: ["**/pkg/tune/*.go", "!$test"]
@@ -269,6 +271,7 @@ linters:
             - google.golang.org/protobuf/encoding/protowire
             - k8s.io/apimachinery
             - k8s.io/client-go/kubernetes/scheme
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/command # with hint and rerun
             - github.com/kubectl-etcd/kubectl-etcd/pkg/input
   exclusions:
     rules:

@@ -78,10 +78,10 @@ func Unpack(ctx context.Context, path string, o UnpackOptions) (Unpacked, error)
 	}
 	s := &search{UnpackOptions: o}
 	head, _ := io.ReadAll(io.NewSectionReader(file, 0, HeadSize)) // a read that fails here fails again later
-	switch f := formatOf(head); {
-	case f == plain:
+	switch formatOf(head) {
+	case plain:
 		return file, nil
-	case f == zipped:
+	case zipped:
 		err = s.inZip(ctx, file, 0)
 	default:
 		err = s.in(ctx, io.NewSectionReader(file, 0, file.Size()), path, 0)

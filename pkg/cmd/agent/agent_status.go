@@ -46,7 +46,7 @@ func newAgentStatusCommand(s *cli.Session) *cobra.Command {
 		Use: "status", Short: "Show who writes the backup, and how far it is", Long: agentStatusLong, Example: agentStatusExample,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.Target.Complete(nil); err != nil {
+			if err := o.Complete(nil); err != nil {
 				return err
 			}
 			return o.run(c.Context())

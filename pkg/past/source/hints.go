@@ -3,11 +3,11 @@ package source
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -65,7 +65,7 @@ func (e *notKeptError) ways(f hint.Failure) []command.Text {
 	if f.InPast() && f.Is(restore.ErrAfterLatest, restore.ErrClocks) {
 		return nil // theirs is better
 	}
-	at, others := render.Time(e.Time), command.Textf("or choose a time from this list: %s", hint.SeeBackups)
+	at, others := e.Time.UTC().Format(time.RFC3339), command.Textf("or choose a time from this list: %s", hint.SeeBackups)
 	earlier := rerun.Set("--to-revision", rerun.From(&e.Revision)).Without("--at")
 	switch {
 	case !f.Given("--at"):
@@ -89,7 +89,7 @@ func (*MomentError) Hint() hint.Hint {
 
 // Hint implements [hint.Error].
 func (e *UnclearTimeError) Hint() hint.Hint {
-	return hint.Input.Say("write the date and time instead of %s; by this machine's clock it is %s", e.Text, render.Time(e.Time))
+	return hint.Input.Say("write the date and time instead of %s; by this machine's clock it is %s", e.Text, e.Time.UTC().Format(time.RFC3339))
 }
 
 // Hint implements [hint.Error].
