@@ -17,6 +17,12 @@ import (
 // notesFolder is next to the timelines. Its name is no timeline's ID, so readers pass over it.
 const notesFolder = "agents"
 
+// SingleNote returns the note of version 1 that a cluster's writer has left. Errors are ErrNotFound, ErrDamaged and the store's.
+func SingleNote[T any](ctx context.Context, a *Archive, clusterID string) (note T, err error) {
+	_, err = a.getDocument(ctx, notesFolder, "writer-"+clusterID+".json", &note)
+	return note, err
+}
+
 // Notes is a series of small documents through which the agents of an archive agree on a writer. They are numbered
 // from 1, and each is written once. No restore depends on them.
 //

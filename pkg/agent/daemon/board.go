@@ -98,7 +98,25 @@ func (b *board) read(ctx context.Context) (err error) {
 	if due || err != nil && !errors.Is(err, errSilent) { // a listing shows whether the store has failed, or only one object
 		err = b.seek(ctx)
 	}
+	if err == nil && b.position == 0 && !b.greeted {
+		return b.readSingle(ctx)
+	}
 	return err
+}
+
+// readSingle takes the writer's note of version 1, if the archive has one. The first entry then repeats it, with its proofs.
+func (b *board) readSingle(ctx context.Context) error {
+	err := within(ctx, b.limit, func(ctx context.Context) error {
+		single, err := store.SingleNote[note](ctx, b.notes.Archive, b.cluster.String())
+		if err == nil {
+			b.newest.Writer = &single
+		}
+		return err
+	})
+	if errors.Is(err, errSilent) {
+		return err
+	}
+	return nil // no backup depends on it
 }
 
 // follow reads the entries after its position.

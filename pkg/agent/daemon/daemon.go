@@ -285,7 +285,7 @@ func (a *Agent) writersNote(ctx context.Context, head segment.Revision) *note {
 	}
 	notes := append(slices.Clone(a.board.recent), last)
 	// If that writer knows more members, this agent is the one that is wrong: its member has lost its data.
-	ahead := func(n *note) bool { return n.Revision > head && n.Members <= len(a.members.urls) }
+	ahead := func(n *note) bool { return n.Revision > head && 0 < n.Members && n.Members <= len(a.members.urls) }
 	if slices.ContainsFunc(notes, ahead) {
 		var err error
 		if head, _, err = backup.Head(ctx, a.members.sources(), a.members.timeout); err != nil {

@@ -17,7 +17,7 @@ type note struct {
 	Count uint64 `json:"count"`
 	// Revision is the latest that the writer has seen in etcd.
 	Revision segment.Revision `json:"revision"`
-	// Members is the number of voting members that it knows.
+	// Members is the number of voting members that it knows; 0 in a note of version 1.
 	Members int `json:"members,omitempty"`
 	// Released means that the agent has stopped writing.
 	Released bool `json:"released,omitempty"`

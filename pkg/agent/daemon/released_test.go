@@ -3,14 +3,48 @@ package daemon
 import (
 	"encoding/json"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/test/promises"
 )
 
 // During an upgrade, new agents read the notes of the old ones.
+func TestReleasedNotes(t *testing.T) {
+	t.Parallel()
+	for folder, released := range map[string]bool{"writing": false, "indexed": true} {
+		dir := filepath.Join("../../../test/promises/testdata/55795600/archives", folder)
+		files, err := filepath.Glob(filepath.Join(dir, "test/main/agents/writer-*.json"))
+		if err != nil || len(files) != 1 {
+			t.Fatalf("the notes are %v: %v", files, err)
+		}
+		cluster, err := strconv.ParseUint(strings.TrimSuffix(strings.TrimPrefix(filepath.Base(files[0]), "writer-"), ".json"), 16, 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		archive, _ := archiveAt(t, dir, nil)
+		stored, err := store.SingleNote[json.RawMessage](t.Context(), archive, etcd.ID(cluster).String())
+		must(t, err)
+		promises.DecodeWhole(t, stored, new(note))
+		board := newBoard(Options{Backup: backup.ArchiveOptions{Archive: archive}, Tick: time.Hour}, etcd.ID(cluster), "new")
+		if must(t, board.read(t.Context())); board.writer() == nil {
+			t.Fatalf("a new agent finds no writer's note in %s", folder)
+		}
+		n := board.writer()
+		named := n.Agent != "" && n.Node == "node0" && n.Count > 0
+		current := n.Released == released && (released || n.Revision == 7)
+		proven := !n.Time.IsZero() && n.Proofs.Passed != nil && n.Proofs.Passed.Revision == 7
+		if !named || !current || !proven {
+			t.Errorf("the writer's note in %s is %+v", folder, n)
+		}
+	}
+}
+
 func TestReleasedNumberedNotes(t *testing.T) {
 	t.Parallel()
 	for _, release := range []string{"0caee533", "14088875"} {
