@@ -9,6 +9,7 @@ builds:
     env: [CGO_ENABLED=0]
     flags:
       - -trimpath
+    tags: [disable_grpc_modules] # Google's client is used over HTTP, and its gRPC routing has 13 MB
     ldflags: ["-s -w -funcalign=16 -X github.com/kubectl-etcd/kubectl-etcd/pkg/cmd.version={{ .Env.VERSION }} -X github.com/kubectl-etcd/kubectl-etcd/pkg/cmd.relayImage={{ .Env.RELAY_IMAGE }}"]
     goos: [linux, darwin, windows]
     goarch: [amd64, arm64]
