@@ -96,5 +96,8 @@ func readError(revision int64, err error) error {
 	if errors.Is(err, rpctypes.ErrCompacted) {
 		return fmt.Errorf("%w: it was compacted beyond %d", ErrForgotten, revision)
 	}
+	if revision == 0 { // the newest
+		return fmt.Errorf("read etcd: %w", err)
+	}
 	return fmt.Errorf("read etcd at revision %d: %w", revision, err)
 }

@@ -28,7 +28,7 @@ func waysToIdentity(f hint.Failure) []command.Text {
 	if f.Is(age.ErrIncorrectIdentity) { // the key file's own passphrase
 		return []command.Text{hint.RetypePassphrase}
 	}
-	return hint.Texts("a new key can't open an existing backup; pass its own private key file: %s", rerun.Set("--identity", rerun.File))
+	return hint.Texts("pass the file with the backup's private key, because a new key can't open an existing backup: %s", rerun.Set("--identity", rerun.File))
 }
 
 // waysToLocation is for [ErrNotFound].

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -65,6 +66,7 @@ func TestExitCodes(t *testing.T) {
 		{"untrusted", wrap(etcd.ErrUntrusted), 1, []string{"--cacert must be"}},
 		{"expired", wrap(etcd.ErrExpired), 1, []string{"kubeadm certs renew all"}},
 		{"client cert", wrap(etcd.ErrClientCert), 1, []string{"healthcheck-client.crt"}},
+		{"no quorum", wrap(rpctypes.ErrTimeout), 1, []string{"see which members are down: kubectl etcd status\n"}},
 		{"disk full", &fs.PathError{Op: "write", Path: "x", Err: syscall.ENOSPC}, 1, []string{"the disk is full"}},
 		{"read-only", &fs.PathError{Op: "open", Path: "x", Err: syscall.EROFS}, 1, []string{"read-only"}},
 		{"permission", &fs.PathError{Op: "open", Path: "x", Err: syscall.EACCES}, 1, []string{"as root"}},

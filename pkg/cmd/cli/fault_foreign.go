@@ -32,6 +32,8 @@ func foreignHints(system distro.System) []hint.Hint {
 		hint.Permission.Choose(forbiddenByKubernetes),
 		hint.Permission.Say("%s", hint.LogInToKubernetes).If(func(f hint.Failure) bool { return apierrors.IsUnauthorized(f.Err) }),
 		hint.Login.Choose(func(f hint.Failure) []command.Text { return ownCertificates(f, system) }),
+		hint.Outcome.Say("etcd may have no quorum; see which members are down: %s", hint.SeeStatus).
+			If(func(f hint.Failure) bool { return f.Is(rpctypes.ErrTimeout, rpctypes.ErrNoLeader) }),
 		hint.Outcome.Say("the disk is full: free some space, then run this again: %s", rerun.Same()).If(is(syscall.ENOSPC)),
 		hint.Outcome.Say("write to another folder: this disk is read-only").If(is(syscall.EROFS)),
 		hint.File.Say("nothing was written; choose another file name: %s", rerun.Set("--file", rerun.File)).If(is(fs.ErrExist)),
@@ -51,7 +53,7 @@ func missingPath(f hint.Failure) []command.Text {
 	case !f.Is(fs.ErrNotExist):
 		return nil
 	case f.InRestore():
-		return hint.Texts("list those in this folder: %s", hint.SeeSnapshots)
+		return hint.Texts("list the snapshots in this folder: %s", hint.SeeSnapshots)
 	case named:
 		return hint.Texts("look at what is there: ls -l %s", command.Quote(filepath.Dir(missing.Path)))
 	}

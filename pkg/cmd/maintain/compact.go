@@ -184,8 +184,10 @@ func viewCompaction(s *render.Screen, done compaction) {
 		return
 	}
 	s.Line(render.Cell{Text: fmt.Sprintf("plan: compact etcd %s to revision %d", done.Cluster, p.Revision), Tone: render.Strong})
-	cli.ViewFact(s, "newest", "revision %d: the last %d stay", p.Head, max(p.Head-p.Revision, 0))
-	cli.ViewFact(s, "so far", "compacted to %d: %d go", p.Compacted, p.Revision-p.Compacted)
+	if p.Revision <= p.Head {
+		cli.ViewFact(s, "newest", "revision %d: the last %d stay", p.Head, p.Head-p.Revision)
+		cli.ViewFact(s, "so far", "compacted to %d: %d go", p.Compacted, p.Revision-p.Compacted)
+	}
 	if m := p.Moment; m != nil {
 		cli.ViewFact(s, "that was", "%s, by %s", render.Time(m.At), m.By)
 	}
