@@ -168,7 +168,7 @@ func forbiddingAPI(t *testing.T) string {
 		} else if len(parts) > 2 {
 			resource = parts[2]
 		}
-		reason := fmt.Errorf(`User "jane" cannot list resource %q in API group "" %s`, resource, where) //nolint:staticcheck // RBAC's words
+		reason := fmt.Errorf(`User "jane" cannot list resource %q in API group "" %s`, resource, where)
 		return apierrors.NewForbidden(schema.GroupResource{Resource: resource}, "", reason)
 	}
 	return api.Start(t)
