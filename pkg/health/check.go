@@ -152,8 +152,8 @@ func (o *outcome) doubtAsLate(m Member, reason string) {
 // weighDoubts turns an ok into a finding if a member is in doubt. So is a running voter that was too slow for this check.
 func (o *outcome) weighDoubts(f *Facts, id string) {
 	for _, m := range f.voters() {
-		if m.silent() == "" && slices.Contains(o.unmeasured, m.Name()+": "+tooLate) {
-			o.doubtAsLate(m, tooLate)
+		if m.silent() == "" && slices.Contains(o.unmeasured, m.Name()+": "+TooLate) {
+			o.doubtAsLate(m, TooLate)
 		}
 	}
 	if len(o.doubted) > 0 && o.level == OK {

@@ -15,7 +15,7 @@ import (
 // [Observation], and package rules judges it.
 
 // Observation is what is known about a cluster. The maps are by the name of a member's source, and lack the members
-// that were not asked. A request that failed leaves a [Seen] with its reason.
+// that were not asked. A request that failed leaves a [Fact] with its reason.
 type Observation struct {
 	etcd.Overview
 	Kubeadm    bool // its members are the static pods of kubeadm's main etcd
@@ -26,12 +26,12 @@ type Observation struct {
 	Etcdctl []string // a command line that runs etcdctl against a member
 
 	Pods    map[string]*discover.Pod
-	Exits   map[string]Seen[*nodecheck.Exit]   // from the logs of pods that don't answer
-	Running map[string]Seen[time.Duration]     // how long learners have run
-	Flags   map[string]Seen[map[string]string] // of the processes whose pods are not known
-	Links   map[string]Seen[[]etcd.ID]         // the peers that each is connected to; read on a node, or while a member fails
+	Exits   map[string]Fact[*nodecheck.Exit]   // from the logs of pods that don't answer
+	Running map[string]Fact[time.Duration]     // how long learners have run
+	Flags   map[string]Fact[map[string]string] // of the processes whose pods are not known
+	Links   map[string]Fact[[]etcd.ID]         // the peers that each is connected to; read on a node, or while a member fails
 	Ports   map[string]Ports                   // as this node sees them; tried while a member or a link fails
-	Hashes  map[string]Seen[etcd.Hash]         // of the voters; with much data, those of the last compaction
+	Hashes  map[string]Fact[etcd.Hash]         // of the voters; with much data, those of the last compaction
 
 	Node *nodecheck.State // of the node that this runs on
 	Own  string           // the source of that node's member
@@ -40,20 +40,20 @@ type Observation struct {
 
 	// Empty is whether API servers use it, but it has started anew, without the cluster's objects. Probed is the source
 	// that was read for that.
-	Empty  Seen[bool]
+	Empty  Fact[bool]
 	Probed string
 	// Founding hints at the same on k3s and RKE2, where Empty needs the files of a server of k3s.
-	Founding Seen[Founding]
+	Founding Fact[Founding]
 	// UsualPrefix means that it only looks empty: it has the objects under /registry, and this node's API server looks elsewhere.
 	UsualPrefix bool
 	// OwnKept means that this server of k3s has no leader, and objects from before Node.Founded.
 	OwnKept bool
 
 	Contents     *maintain.Contents
-	Objects      Seen[etcd.ObjectSurvey]
-	ControlPlane Seen[[]ControlNode] // the control plane's Nodes
-	Cache        Seen[Cache]
-	Caches       map[string]Seen[Cache] // of each API server, by its node; only health reads them
+	Objects      Fact[etcd.ObjectSurvey]
+	ControlPlane Fact[[]ControlNode] // the control plane's Nodes
+	Cache        Fact[Cache]
+	Caches       map[string]Fact[Cache] // of each API server, by its node; only health reads them
 
 	// Visits are the nodes of --ssh. The fields above are then those of the node that sees most.
 	Visits []Visit
@@ -109,7 +109,7 @@ type ControlNode struct {
 	RunsEtcd bool         // something listens on its etcd port; only asked of nodes without a member
 	Late     bool         // the time ran out before RunsEtcd was known
 	Version  string       // of that etcd; empty if it did not say
-	Refused  Seen[string] // the TLS error for which its API server is not ready
+	Refused  Fact[string] // the TLS error for which its API server is not ready
 }
 
 // Has reports whether m is a listed member of this Node.

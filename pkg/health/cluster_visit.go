@@ -11,7 +11,7 @@ import (
 // Visit is the result of observing the cluster on one of its nodes.
 type Visit struct {
 	Login string // as the user has named the node
-	Seen  Seen[*Observation]
+	Seen  Fact[*Observation]
 	Hint  string // the next step if nothing was seen
 }
 

@@ -152,14 +152,12 @@ func fetch[T any](ctx context.Context, page func(context.Context, string) (etcd.
 func shortReason(ctx context.Context, err error) string {
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded), errors.Is(err, context.DeadlineExceeded):
-		return tooLate
+		return TooLate
 	case errors.Is(err, errNoWay):
 		return errNoWay.Error()
 	}
 	return etcd.Shorten(err)
 }
-
-const tooLate = "no answer in time"
 
 var errNoWay = errors.New("it can't be reached without a client certificate")
 

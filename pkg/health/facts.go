@@ -12,21 +12,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 )
 
-// Fact is a measured value, or the reason why it could not be measured.
-type Fact[T any] struct {
-	Value  T
-	Reason string // why there is no Value; empty if there is one
-}
-
-// Known returns a fact with a value.
-func Known[T any](value T) Fact[T] { return Fact[T]{Value: value} }
-
-// Unknown returns a fact that could not be measured, with the reason in a few words.
-func Unknown[T any](reason string) Fact[T] { return Fact[T]{Reason: reason} }
-
-// Known reports whether f has a value.
-func (f Fact[T]) Known() bool { return f.Reason == "" }
-
 // Facts are all facts about an etcd cluster and its surroundings, measured at about the same time.
 type Facts struct {
 	At     time.Time

@@ -31,8 +31,8 @@ func TestFixIsNotHealthAgain(t *testing.T) {
 func TestNoRemedyIsBlocked(t *testing.T) {
 	t.Parallel()
 	forbidden := regexp.MustCompile(`etcd (member (add|remove|replace)|compact|defrag|tune --apply)|; or\b|\brm .*(\.key|\.pem|/pki|/tls)`)
-	blocking := &Observation{Overview: healthy(3).Overview, Empty: SeenAs(true)}
-	blocking.Flags = map[string]Seen[map[string]string]{"": SeenAs(map[string]string{"force-new-cluster": "true"})}
+	blocking := &Observation{Overview: healthy(3).Overview, Empty: Known(true)}
+	blocking.Flags = map[string]Fact[map[string]string]{"": Known(map[string]string{"force-new-cluster": "true"})}
 	for _, c := range allCases() {
 		if !c.level.AtLeast(Info) {
 			continue
@@ -57,7 +57,7 @@ func TestNoRemedyIsBlocked(t *testing.T) {
 func TestTheRulesOfStatusCountForAWholeRun(t *testing.T) {
 	facts := healthy(3)
 	facts.Overview.Verdict.Level = etcd.LevelOK
-	facts.Observation.Overview, facts.Observation.Empty = facts.Overview, SeenAs(true)
+	facts.Observation.Overview, facts.Observation.Empty = facts.Overview, Known(true)
 	for want, checks := range map[Level][]Check{Critical: Checks(), OK: Checks()[:1]} {
 		if report := Judge(facts, checks, DefaultLimits()); report.Level != want || report.State != etcd.AtRisk {
 			t.Errorf("%d checks: %s, %s", len(checks), report.Level, report.State)

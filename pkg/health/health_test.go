@@ -169,7 +169,7 @@ func healthy(n int) *Facts {
 		facts.Members = append(facts.Members, healthyMember(list, i))
 	}
 	facts.Overview = overview(facts.Members)
-	facts.Observation = &Observation{Etcdctl: []string{"etcdctl"}, Objects: SeenAs(etcd.ObjectSurvey{Decoded: 40})}
+	facts.Observation = &Observation{Etcdctl: []string{"etcdctl"}, Objects: Known(etcd.ObjectSurvey{Decoded: 40})}
 	return facts
 }
 

@@ -23,7 +23,7 @@ func complications() map[string]complication {
 	return map[string]complication{
 		"nothing":     {func(*facts) {}, 0},
 		"empty":       {func(f *facts) { f.Empty.Value = true }, ChangeMembers | Compact},
-		"maybe empty": {func(f *facts) { f.Empty.Reason = PortLate }, ChangeMembers},
+		"maybe empty": {func(f *facts) { f.Empty.Reason = TooLate }, ChangeMembers},
 		"forced":      {func(f *facts) { f.Flags = of("node1", map[string]string{"force-new-cluster": "true"}) }, Restart | Defragment},
 		"outvoted":    {func(f *facts) { f.Members[1].Agreement = etcd.Outvoted }, ChangeMembers | Defragment | Compact},
 		"outsider":    {func(f *facts) { f.ControlPlane.Value = append(f.ControlPlane.Value, ControlNode{Name: "b"}) }, 0},

@@ -10,7 +10,7 @@ import (
 func TestEveryAPIServerIsCompared(t *testing.T) {
 	f := kubeadm(3)
 	f.Caches = of("node1", Cache{Revision: 90, Stored: 50})
-	f.Caches["node0"], f.Caches["node2"] = SeenAs(Cache{Revision: 50, Stored: 50}), Unseen[Cache]("refused")
+	f.Caches["node0"], f.Caches["node2"] = Known(Cache{Revision: 50, Stored: 50}), Unknown[Cache]("refused")
 	if v := f.judge(); v.Level != etcd.LevelCritical || !strings.Contains(words(v), "at 90 (on node1)") {
 		t.Errorf("%s: %s", v.Level, words(v))
 	}

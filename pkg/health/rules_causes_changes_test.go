@@ -26,7 +26,7 @@ func TestChangeThatHasStoppedHalfway(t *testing.T) {
 		nodes     []node
 		change    func(*facts)
 	}{
-		{"Fix: start etcd on node2", "are connected", []node{{}, {}, off}, func(f *facts) { f.Links["node1"] = SeenAs([]etcd.ID{1, 3}) }},
+		{"Fix: start etcd on node2", "are connected", []node{{}, {}, off}, func(f *facts) { f.Links["node1"] = Known([]etcd.ID{1, 3}) }},
 		{"member remove node2", "firewall", []node{{}, {}, off}, func(f *facts) { f.ControlPlane.Value = f.ControlPlane.Value[:2] }},
 		{"Fix: start etcd on node2", "no control plane Node", []node{{}, {}, off}, func(f *facts) { f.ControlPlane.Value = nil }},
 		{"if that address is wrong, remove its member", "NAT", []node{{}, {}, off}, added},

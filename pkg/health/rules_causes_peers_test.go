@@ -13,7 +13,7 @@ import (
 )
 
 func TestWhatKeepsPeersApart(t *testing.T) {
-	link := func(f *facts, source string, peers ...etcd.ID) { f.Links[source] = SeenAs(peers) }
+	link := func(f *facts, source string, peers ...etcd.ID) { f.Links[source] = Known(peers) }
 	complain := func(f *facts, text string) {
 		link(f, "node0", 3)
 		f.Node.Run.Complaints = []nodecheck.Complaint{{Peer: 2, At: f.At, Text: text}}

@@ -83,17 +83,17 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 		}, "is gone", "as root on node1, get the steps to replace it"},
 		"a new cluster has passed the revision of the only data": {func(f *facts) {
 			f.onNode()
-			f.Disagree, f.Empty, f.Probed = true, SeenAs(true), "node1"
+			f.Disagree, f.Empty, f.Probed = true, Known(true), "node1"
 			f.Members[0].Healthy, f.Members[0].Status.Leader, f.Members[0].Status.Revision = false, 0, 20
 		}, "node1+node2 has started anew", "recover from the data that is left, on node0"},
 		"the same, after a restart of the server that has the data": {func(f *facts) {
 			f.onNode().Founded = time.Unix(1, 0)
-			f.Disagree, f.Empty, f.Probed, f.OwnKept = true, SeenAs(true), "node1", true
+			f.Disagree, f.Empty, f.Probed, f.OwnKept = true, Known(true), "node1", true
 			f.Members[0].Healthy, f.Members[0].Status.Leader, f.Members[0].Status.Revision = false, 0, 20
 		}, "node1+node2 has started anew", "recover from the data that is left, on node0"},
 		"a new cluster has cut off one of its own": {func(f *facts) {
 			f.onNode().Founded = time.Unix(1, 0)
-			f.Disagree, f.Empty, f.Probed = true, SeenAs(true), "node1"
+			f.Disagree, f.Empty, f.Probed = true, Known(true), "node1"
 			f.Members[0].Healthy, f.Members[0].Status.Leader, f.Members[0].Status.Revision = false, 0, 20
 		}, "not in it", "look for the data"},
 		"an endpoint has no member until its learner starts": {func(f *facts) {

@@ -49,8 +49,8 @@ func allWays(v etcd.Verdict) string {
 }
 
 // of returns a fact that is known of one member.
-func of[T any](source string, value T) map[string]Seen[T] {
-	return map[string]Seen[T]{source: SeenAs(value)}
+func of[T any](source string, value T) map[string]Fact[T] {
+	return map[string]Fact[T]{source: Known(value)}
 }
 
 // onNode makes f the facts of node0.
@@ -226,7 +226,7 @@ func TestJudge(t *testing.T) {
 		{"a silent endpoint of k3s, which shows no links", 3, func(f *facts) {
 			f.stop(2)
 			f.Kubeadm, f.Kubernetes, f.Pods, f.System.ID, f.Members[2].Source = false, false, nil, "k3s", "10.0.0.3:2379"
-			f.Links = map[string]Seen[[]etcd.ID]{"node0": Unseen[[]etcd.ID]("no metrics")}
+			f.Links = map[string]Fact[[]etcd.ID]{"node0": Unknown[[]etcd.ID]("no metrics")}
 		}, warning, "", "for this machine, and its peer port"},
 		{"each reset alone on k3s", 3, func(f *facts) {
 			f.Disagree, f.Members[1].Status.ClusterID, f.Members[2].Status.ClusterID, f.System.ID = true, 80, 81, "k3s"

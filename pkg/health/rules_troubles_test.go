@@ -110,7 +110,7 @@ func (w world) observe(t *testing.T) *facts {
 		sources = append(sources, etcd.Source{Name: m.Name, Node: m.Name, Peers: m.PeerURLs, Reader: reader{w, i, list}})
 	}
 	f.Overview = etcd.Observe(t.Context(), sources, time.Hour)
-	f.Ports, f.Links, f.Hashes = map[string]Ports{}, map[string]Seen[[]etcd.ID]{}, map[string]Seen[etcd.Hash]{}
+	f.Ports, f.Links, f.Hashes = map[string]Ports{}, map[string]Fact[[]etcd.ID]{}, map[string]Fact[etcd.Hash]{}
 	for i, n := range w.nodes {
 		name := list[i].Name
 		if i > 0 {
@@ -128,9 +128,9 @@ func (w world) observe(t *testing.T) *facts {
 				peers = append(peers, etcd.ID(j+1))
 			}
 		}
-		f.Links[name] = SeenAs(peers)
+		f.Links[name] = Known(peers)
 		if w.alarms != nil {
-			f.Hashes[name] = SeenAs(etcd.Hash{Hash: map[bool]uint32{true: uint32(i + 1)}[n.damaged]})
+			f.Hashes[name] = Known(etcd.Hash{Hash: map[bool]uint32{true: uint32(i + 1)}[n.damaged]})
 		}
 	}
 	return f
@@ -255,7 +255,7 @@ func TestFindingsAgree(t *testing.T) {
 		forbidden string
 	}{
 		"empty":       {func(f *facts) { f.Empty.Value = true }, ChangeMembers, "etcd member"},
-		"maybe empty": {func(f *facts) { f.Empty.Reason = PortLate }, ChangeMembers, "etcd member"},
+		"maybe empty": {func(f *facts) { f.Empty.Reason = TooLate }, ChangeMembers, "etcd member"},
 		"no volume":   {func(f *facts) { f.fill(maintain.Contents{Stored: 99 << 20}); f.Pods["node1"].DataDir = "" }, Restart, "--apply"},
 	} {
 		for _, trouble := range append(troubles(), rulesTrouble{}) {
@@ -293,10 +293,10 @@ func TestAFailedRequestIsNeverSilent(t *testing.T) {
 		func(f *facts) { f.Cache.Reason = why },
 		func(f *facts) { f.ControlPlane.Reason = why },
 		func(f *facts) { f.ControlPlane.Value[0].Refused.Reason = why },
-		func(f *facts) { f.Flags = map[string]Seen[map[string]string]{"node1": {Reason: why}} },
-		func(f *facts) { f.Exits = map[string]Seen[*nodecheck.Exit]{"node1": {Reason: why}} },
-		func(f *facts) { f.Running = map[string]Seen[time.Duration]{"node1": {Reason: why}} },
-		func(f *facts) { f.Hashes = map[string]Seen[etcd.Hash]{"node1": {Reason: why}} },
+		func(f *facts) { f.Flags = map[string]Fact[map[string]string]{"node1": {Reason: why}} },
+		func(f *facts) { f.Exits = map[string]Fact[*nodecheck.Exit]{"node1": {Reason: why}} },
+		func(f *facts) { f.Running = map[string]Fact[time.Duration]{"node1": {Reason: why}} },
+		func(f *facts) { f.Hashes = map[string]Fact[etcd.Hash]{"node1": {Reason: why}} },
 	} {
 		f := kubeadm(3)
 		fail(f)

@@ -22,7 +22,7 @@ func visit(i int, silent ...int) Visit {
 	if silent != nil {
 		f.stop(silent...)
 	}
-	return Visit{Login: "root@" + name, Seen: SeenAs(f.Observation)}
+	return Visit{Login: "root@" + name, Seen: Known(f.Observation)}
 }
 
 func rulesWith(v Visit, change func(*Observation)) Visit {
@@ -34,7 +34,7 @@ func rulesWith(v Visit, change func(*Observation)) Visit {
 func TestSeveralNodesGetOneVerdict(t *testing.T) {
 	full := func(o *Observation) { o.Node.Disk = &nodecheck.Disk{Size: 1 << 30} }
 	wiped := func(o *Observation) { o.Node.Data.Written, o.Node.Data.Database = time.Time{}, nil }
-	stale := func(o *Observation) { o.Cache = SeenAs(Cache{Revision: 90, Stored: 50}) }
+	stale := func(o *Observation) { o.Cache = Known(Cache{Revision: 90, Stored: 50}) }
 	foreign := func(o *Observation) {
 		for _, m := range o.Members {
 			m.Status.MemberID += 10
@@ -44,7 +44,7 @@ func TestSeveralNodesGetOneVerdict(t *testing.T) {
 		o.Ports = map[string]Ports{"node2": {Peer: Port{Address: "10.0.0.3:2380", Reach: PortOpen}}}
 		o.Node.Kernel.Unacknowledged = []string{"10.0.0.3"}
 	}
-	away := Visit{Login: "root@node2", Seen: Unseen[*Observation]("no route"), Hint: "ssh -t root@node2"}
+	away := Visit{Login: "root@node2", Seen: Unknown[*Observation]("no route"), Hint: "ssh -t root@node2"}
 	for name, test := range map[string]struct {
 		visits      [3]Visit
 		state       etcd.State

@@ -6,7 +6,7 @@ import (
 
 func readableCases() []checkCase {
 	stores := func(s etcd.ObjectSurvey) func(*Facts) {
-		return func(f *Facts) { f.Observation.Objects = SeenAs(s) }
+		return func(f *Facts) { f.Observation.Objects = Known(s) }
 	}
 	damaged := stores(etcd.ObjectSurvey{Decoded: 9, Damaged: 1, DamagedKeys: []string{"/registry/pods/shop/web"}})
 	unknown := stores(etcd.ObjectSurvey{Decoded: 9, Unknown: 1, UnknownKeys: []string{"/registry/pods/shop/new"}})

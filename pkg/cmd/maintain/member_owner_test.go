@@ -22,9 +22,9 @@ func TestOnlyOtherMachinesThatRunAnEtcdAreStrays(t *testing.T) {
 }
 
 func TestNodesThatWereNotReadAreNotTakenForNone(t *testing.T) {
-	for want, nodes := range map[string]health.Seen[[]health.ControlNode]{
-		"":              health.SeenAs([]health.ControlNode{{Name: "a"}}),
-		health.PortLate: health.Unseen[[]health.ControlNode](health.PortLate),
+	for want, nodes := range map[string]health.Fact[[]health.ControlNode]{
+		"":             health.Known([]health.ControlNode{{Name: "a"}}),
+		health.TooLate: health.Unknown[[]health.ControlNode](health.TooLate),
 
 		"no server's Node was read, which needs all members to work": {},
 	} {
@@ -35,7 +35,7 @@ func TestNodesThatWereNotReadAreNotTakenForNone(t *testing.T) {
 }
 
 func TestAMemberWithoutANodeHidesTheStrays(t *testing.T) {
-	seen := &health.Observation{ControlPlane: health.SeenAs([]health.ControlNode{{Name: "a"}, {Name: "stray"}})}
+	seen := &health.Observation{ControlPlane: health.Known([]health.ControlNode{{Name: "a"}, {Name: "stray"}})}
 	for _, name := range []string{"a", "etcd-only"} {
 		seen.Members = append(seen.Members, etcd.MemberView{Name: name, Member: &etcd.Member{Name: name}})
 		if why := whyNoOutsiders(seen); (len(seen.Outsiders()) == 0) != (why == "member etcd-only has no control plane Node") {

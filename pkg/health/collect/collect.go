@@ -29,7 +29,7 @@ func (o Observer) Collect(ctx context.Context, m *Measurement) (found health.Fac
 		overview, err = o.Cluster.Observe(ctx, o.Timeout)
 		return overview
 	})
-	survey := sync.OnceValue(func() health.Seen[etcd.ObjectSurvey] { return o.Objects(ctx) })
+	survey := sync.OnceValue(func() health.Fact[etcd.ObjectSurvey] { return o.Objects(ctx) })
 	if m != nil { // before the rest, whose reads would count as etcd's load
 		addStoredSettings(ctx, o.Cluster, o.Timeout)
 		sources := o.sources(m, survey)
@@ -44,7 +44,7 @@ func (o Observer) Collect(ctx context.Context, m *Measurement) (found health.Fac
 	return found, err
 }
 
-func (o Observer) sources(m *Measurement, survey func() health.Seen[etcd.ObjectSurvey]) health.Sources {
+func (o Observer) sources(m *Measurement, survey func() health.Fact[etcd.ObjectSurvey]) health.Sources {
 	c := o.Cluster
 	s := health.Sources{
 		Members: Members(c), Timeout: o.Timeout, Sample: m.Sample, Deep: o.Deep, Now: time.Now, Archive: m.Archive,

@@ -48,7 +48,7 @@ func (s *Survey) hashesAreDue(now time.Time) bool {
 	return s.alike.IsZero() || now.Sub(s.alike) > surveyAge
 }
 
-func (s *Survey) hashed(now time.Time, hashes map[string]health.Seen[etcd.Hash]) {
+func (s *Survey) hashed(now time.Time, hashes map[string]health.Fact[etcd.Hash]) {
 	s.alike = time.Time{}
 	sums := map[uint32]bool{}
 	for _, hash := range hashes {

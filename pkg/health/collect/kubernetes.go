@@ -26,7 +26,7 @@ type Kubernetes struct {
 	// Agents asks the backup agents.
 	Agents func(context.Context) []health.Agent
 	// Objects returns [Observer.Objects].
-	Objects func() health.Seen[etcd.ObjectSurvey]
+	Objects func() health.Fact[etcd.ObjectSurvey]
 }
 
 func (k *Kubernetes) client() connect.Client { return k.Cluster.Kubernetes.Client }

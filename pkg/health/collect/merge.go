@@ -34,12 +34,12 @@ func mergeCluster(answers []Answer, name string) health.RecordedCluster {
 	var visits []health.Visit
 	var notes health.Said
 	for _, a := range answers {
-		visit := health.Visit{Login: a.Login, Seen: health.Unseen[*health.Observation](a.Reason), Hint: a.Hint}
+		visit := health.Visit{Login: a.Login, Seen: health.Unknown[*health.Observation](a.Reason), Hint: a.Hint}
 		switch at := slices.IndexFunc(a.Clusters, func(c health.RecordedCluster) bool { return c.Name == name }); {
 		case a.Reason != "":
 			visits = append(visits, visit)
 		case at >= 0 && !slices.ContainsFunc(views, func(view health.RecordedCluster) bool { return isSameNode(view, a.Clusters[at]) }):
-			visit.Seen = health.SeenAs(a.Clusters[at].Facts.Observation)
+			visit.Seen = health.Known(a.Clusters[at].Facts.Observation)
 			views, visits = append(views, a.Clusters[at]), append(visits, visit)
 			notes.Add(visit.Name(), a.Clusters[at].Notes...)
 		}

@@ -72,7 +72,7 @@ type Observer struct {
 // Observe never fails: a fact that can't be read has the reason.
 func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs health.Needs) *health.Observation {
 	c, f := o.Cluster, known(o.Cluster, overview)
-	f.Etcdctl, f.Objects = etcdctlLine(c), health.Unseen[etcd.ObjectSurvey](needsDeep)
+	f.Etcdctl, f.Objects = etcdctlLine(c), health.Unknown[etcd.ObjectSurvey](needsDeep)
 	bounded, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	var asked sync.WaitGroup
@@ -108,7 +108,7 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs hea
 		o.readEndpoints(ctx, f)
 	}
 	if working := f.Working(); needs&health.NeedsCauses != 0 && len(working) > 0 && needsFounding(f) {
-		f.Founding = health.ReadSeen(o.founding(ctx, working[0]))
+		f.Founding = health.FactOf(o.founding(ctx, working[0]))
 	}
 	asked.Wait()
 	if f.Ports == nil && lacksLink(f) { // not always, because etcd logs each knock as a warning
@@ -157,10 +157,10 @@ func (o Observer) readEndpoints(ctx context.Context, f *health.Observation) {
 // askEach reads a fact of each wanted member at the same time, and returns them by source.
 func askEach[T any](c *connect.Cluster, overview etcd.Overview, wanted func(*connect.Member, etcd.MemberView) bool,
 	read func(*connect.Member, etcd.MemberView) (T, error),
-) map[string]health.Seen[T] {
+) map[string]health.Fact[T] {
 	views := slices.DeleteFunc(slices.Clone(overview.Members), func(v etcd.MemberView) bool { return memberOf(c, v) == nil || !wanted(memberOf(c, v), v) })
-	all := map[string]health.Seen[T]{}
-	for i, fact := range parallel.Map(views, func(v etcd.MemberView) health.Seen[T] { return health.ReadSeen(read(memberOf(c, v), v)) }) {
+	all := map[string]health.Fact[T]{}
+	for i, fact := range parallel.Map(views, func(v etcd.MemberView) health.Fact[T] { return health.FactOf(read(memberOf(c, v), v)) }) {
 		all[views[i].Source] = fact
 	}
 	return all
@@ -175,7 +175,7 @@ func memberOf(c *connect.Cluster, view etcd.MemberView) *connect.Member {
 }
 
 // runningFlags returns the command lines of the members that answer, and whose pods are not known.
-func runningFlags(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]health.Seen[map[string]string] {
+func runningFlags(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]health.Fact[map[string]string] {
 	podless := func(m *connect.Member, view etcd.MemberView) bool {
 		return m.Pod == nil && m.Client != nil && view.Status != nil
 	}
@@ -189,7 +189,7 @@ func runningFlags(ctx context.Context, c *connect.Cluster, overview etcd.Overvie
 	})
 }
 
-func learnersRunning(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]health.Seen[time.Duration] {
+func learnersRunning(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]health.Fact[time.Duration] {
 	learns := func(_ *connect.Member, view etcd.MemberView) bool { return view.Status != nil && view.Status.Learner }
 	return askEach(c, overview, learns, func(m *connect.Member, _ etcd.MemberView) (time.Duration, error) {
 		metrics, err := m.Metrics(ctx) // nil has no values
@@ -205,7 +205,7 @@ func learnersRunning(ctx context.Context, c *connect.Cluster, overview etcd.Over
 
 // exits reads the logs of the pods that don't answer, on nodes that do. A kubelet that uses its own node's API server can't
 // report once etcd is down there, so its pod stays ready and its Node doesn't. Only its refusal then shows that it answers.
-func exits(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]health.Seen[*nodecheck.Exit] {
+func exits(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]health.Fact[*nodecheck.Exit] {
 	ended := func(m *connect.Member, view etcd.MemberView) bool {
 		return m.Pod != nil && view.Status == nil && (m.Pod.NodeReady && !m.Pod.Ready || errors.Is(view.Err, tunnel.ErrRefused))
 	}
@@ -279,15 +279,15 @@ func getControlNodes(ctx context.Context, c *connect.Cluster) ([]health.ControlN
 }
 
 // controlPlane returns the control plane's nodes, with what the pods of their API servers show.
-func controlPlane(ctx context.Context, c *connect.Cluster) health.Seen[[]health.ControlNode] {
+func controlPlane(ctx context.Context, c *connect.Cluster) health.Fact[[]health.ControlNode] {
 	all, err := readControlNodes(ctx, c)
 	if err != nil {
-		return health.Unseen[[]health.ControlNode](WhyNot("nodes", err))
+		return health.Unknown[[]health.ControlNode](WhyNot("nodes", err))
 	}
 	client := c.Kubernetes.Client
 	pods, err := client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "component=kube-apiserver", ResourceVersion: "0"})
 	if err != nil { // they show which nodes need no member
-		return health.Unseen[[]health.ControlNode](WhyNot("pods", err))
+		return health.Unknown[[]health.ControlNode](WhyNot("pods", err))
 	}
 	for _, pod := range pods.Items {
 		at := slices.IndexFunc(all, func(n health.ControlNode) bool { return n.Name == pod.Spec.NodeName })
@@ -299,12 +299,12 @@ func controlPlane(ctx context.Context, c *connect.Cluster) health.Seen[[]health.
 			continue
 		}
 		log, err := logOf(ctx, client, pod.Namespace, pod.Name, corev1.PodLogOptions{})
-		all[at].Refused = health.ReadSeen("", err)
+		all[at].Refused = health.FactOf("", err)
 		if match := refusedByEtcd.FindStringSubmatch(log); match != nil {
-			all[at].Refused = health.SeenAs(match[1])
+			all[at].Refused = health.Known(match[1])
 		}
 	}
-	return health.SeenAs(all)
+	return health.Known(all)
 }
 
 // usesOthers reports whether the --etcd-servers of an API server name no etcd on its own node.
@@ -374,7 +374,7 @@ func readStoredNodes(ctx context.Context, c *connect.Cluster, f *health.Observat
 			err = own.Client.Scan(ctx, prefix+"/minions/"+m.Name, 1, 1, keep)
 		}
 	}
-	f.ControlPlane = health.ReadSeen(controlNodes(nodes), err)
+	f.ControlPlane = health.FactOf(controlNodes(nodes), err)
 	outsiders := f.Outsiders()
 	f.ControlPlane.Value = parallel.Map(f.ControlPlane.Value, func(n health.ControlNode) health.ControlNode {
 		if !slices.Contains(outsiders, n) {

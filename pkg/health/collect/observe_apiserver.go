@@ -93,19 +93,19 @@ func cachedLists(c *connect.Cluster) []string {
 }
 
 // cache compares the revision in the API server's cache with that of a member that works.
-func (o Observer) cache(ctx context.Context, working []etcd.MemberView) health.Seen[health.Cache] {
+func (o Observer) cache(ctx context.Context, working []etcd.MemberView) health.Fact[health.Cache] {
 	return o.cacheOf(ctx, o.apiServer, working)
 }
 
 // caches is cache for each of several API servers, by its node. It reaches them by port-forward, past a load balancer.
-func (o Observer) caches(ctx context.Context, working []etcd.MemberView) map[string]health.Seen[health.Cache] {
+func (o Observer) caches(ctx context.Context, working []etcd.MemberView) map[string]health.Fact[health.Cache] {
 	k := o.Cluster.Kubernetes
 	if k == nil || o.Config == nil || len(k.APIServers) < 2 {
 		return nil
 	}
-	all := map[string]health.Seen[health.Cache]{}
+	all := map[string]health.Fact[health.Cache]{}
 	servers := slices.DeleteFunc(slices.Clone(k.APIServers), func(s discover.APIServer) bool { return s.Pod == "" || s.URL == "" })
-	for i, found := range parallel.Map(servers, func(s discover.APIServer) health.Seen[health.Cache] {
+	for i, found := range parallel.Map(servers, func(s discover.APIServer) health.Fact[health.Cache] {
 		return o.cacheOf(ctx, func() (coreclient.CoreV1Interface, error) {
 			return coreclient.NewForConfig(k.ServerConfig(o.Config, s))
 		}, working)
@@ -115,12 +115,12 @@ func (o Observer) caches(ctx context.Context, working []etcd.MemberView) map[str
 	return all
 }
 
-func (o Observer) cacheOf(ctx context.Context, open func() (coreclient.CoreV1Interface, error), working []etcd.MemberView) health.Seen[health.Cache] {
+func (o Observer) cacheOf(ctx context.Context, open func() (coreclient.CoreV1Interface, error), working []etcd.MemberView) health.Fact[health.Cache] {
 	c := o.Cluster
 	at := slices.IndexFunc(working, func(m etcd.MemberView) bool { return m.Agreement == etcd.Agrees })
 	api, err := open()
 	if at < 0 || c.Name != "main" || c.Kubernetes != nil && !c.ControlPlane || errors.Is(err, errNoAPIServer) {
-		return health.SeenAs(health.Cache{})
+		return health.Known(health.Cache{})
 	}
 	found := health.Cache{Stored: working[at].Status.Revision}
 	if err == nil {
@@ -129,7 +129,7 @@ func (o Observer) cacheOf(ctx context.Context, open func() (coreclient.CoreV1Int
 	if err == nil && found.Revision > found.Stored { // etcd has been written to since
 		found.Stored, err = currentRevision(ctx, memberOf(c, working[at]).Reader, found.Revision)
 	}
-	return health.ReadSeen(found, err)
+	return health.FactOf(found, err)
 }
 
 // cachedRevision returns the latest revision of some lists in the API server's cache. It asks for no object.

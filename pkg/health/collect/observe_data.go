@@ -22,7 +22,7 @@ func (o Observer) probeEndpoints(ctx context.Context, f *health.Observation) {
 	working := f.Working()
 	slices.SortStableFunc(working, func(a, b etcd.MemberView) int { return parallel.FalseFirst(b.Leads(), a.Leads()) })
 	stacked := slices.ContainsFunc(working, func(m etcd.MemberView) bool { return isStacked(f.Flags[m.Source].Value) })
-	late := !slices.ContainsFunc(working, func(m etcd.MemberView) bool { return f.Flags[m.Source].Reason != health.PortLate })
+	late := !slices.ContainsFunc(working, func(m etcd.MemberView) bool { return f.Flags[m.Source].Reason != health.TooLate })
 	if len(working) == 0 || !stacked && !late {
 		return
 	}
@@ -36,7 +36,7 @@ func (o Observer) probeEndpoints(ctx context.Context, f *health.Observation) {
 	if !stacked && err == nil && empty {
 		err = errors.New("it has no namespace, and its flags, which show whether Kubernetes uses it, did not come in time")
 	}
-	f.Probed, f.Empty = working[0].Source, health.ReadSeen(empty, err)
+	f.Probed, f.Empty = working[0].Source, health.FactOf(empty, err)
 }
 
 // isStacked reports whether a member has the flags of kubeadm's etcd, with IPv4 or IPv6.
@@ -69,7 +69,7 @@ func (o Observer) probeFromNode(ctx context.Context, f *health.Observation) {
 	if f.Kubeadm && f.Node.APIServer == nil {
 		prefix = keyPrefix(ctx, o.Cluster, client)
 	}
-	f.Probed, f.Empty = asked.Source, health.ReadSeen(startedAnew(ctx, client, prefix, founded, f.At))
+	f.Probed, f.Empty = asked.Source, health.FactOf(startedAnew(ctx, client, prefix, founded, f.At))
 	if f.Empty.Value && f.Kubeadm && prefix != "/registry" { // in a shared etcd, those would be another cluster's objects
 		anew, err := startedAnew(ctx, client, "/registry", founded, f.At)
 		f.UsualPrefix = err == nil && !anew
@@ -128,17 +128,17 @@ const (
 )
 
 // Objects reads every key once, from a member that is not the leader, if Deep is set.
-func (o Observer) Objects(ctx context.Context) health.Seen[etcd.ObjectSurvey] {
+func (o Observer) Objects(ctx context.Context) health.Fact[etcd.ObjectSurvey] {
 	if !o.Deep {
-		return health.Unseen[etcd.ObjectSurvey](needsDeep)
+		return health.Unknown[etcd.ObjectSurvey](needsDeep)
 	}
 	client := o.Cluster.Reader(ctx, o.Timeout)
 	if client == nil {
-		return health.Unseen[etcd.ObjectSurvey](noReader)
+		return health.Unknown[etcd.ObjectSurvey](noReader)
 	}
 	finding, cancel := context.WithTimeout(ctx, 2*o.Timeout) // without a quorum, it would wait
 	defer cancel()
 	reading, cancel := context.WithTimeout(ctx, surveyTime)
 	defer cancel()
-	return health.ReadSeen(etcd.ReadObjects(reading, client, keyPrefix(finding, o.Cluster, client)))
+	return health.FactOf(etcd.ReadObjects(reading, client, keyPrefix(finding, o.Cluster, client)))
 }

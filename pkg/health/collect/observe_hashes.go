@@ -16,7 +16,7 @@ import (
 //
 // etcd's own check at the start passes if no peer has a hash for the member's revision, as after any compaction that the
 // member has missed.
-func (o Observer) hashes(ctx context.Context, f *health.Observation, fresh bool) map[string]health.Seen[etcd.Hash] {
+func (o Observer) hashes(ctx context.Context, f *health.Observation, fresh bool) map[string]health.Fact[etcd.Hash] {
 	corrupt, voters := f.Corrupt(), f.Voters()
 	voters = slices.DeleteFunc(voters, func(view etcd.MemberView) bool {
 		m := memberOf(o.Cluster, view)
@@ -54,7 +54,7 @@ func (o Observer) hashes(ctx context.Context, f *health.Observation, fresh bool)
 }
 
 // readHashes lets the members read their databases, and once more if they have compacted in between.
-func readHashes(ctx context.Context, sources []etcd.Source, atOnce int, limit time.Duration) map[string]health.Seen[etcd.Hash] {
+func readHashes(ctx context.Context, sources []etcd.Source, atOnce int, limit time.Duration) map[string]health.Fact[etcd.Hash] {
 	if len(sources) == 0 {
 		return nil
 	}
@@ -67,10 +67,10 @@ func readHashes(ctx context.Context, sources []etcd.Source, atOnce int, limit ti
 	return hashFacts(answers)
 }
 
-func hashFacts(answers []hashes.Answer) map[string]health.Seen[etcd.Hash] {
-	all := map[string]health.Seen[etcd.Hash]{}
+func hashFacts(answers []hashes.Answer) map[string]health.Fact[etcd.Hash] {
+	all := map[string]health.Fact[etcd.Hash]{}
 	for _, answer := range answers {
-		all[answer.Member] = health.ReadSeen(answer.Hash, answer.Err)
+		all[answer.Member] = health.FactOf(answer.Hash, answer.Err)
 	}
 	return all
 }

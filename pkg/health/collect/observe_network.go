@@ -18,7 +18,7 @@ import (
 )
 
 // links returns the peers to which each member that answers is connected.
-func links(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]health.Seen[[]etcd.ID] {
+func links(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]health.Fact[[]etcd.ID] {
 	answers := func(_ *connect.Member, view etcd.MemberView) bool { return view.Status != nil && view.Member != nil }
 	return askEach(c, overview, answers, func(m *connect.Member, view etcd.MemberView) (peers []etcd.ID, err error) {
 		metrics, err := m.Metrics(ctx) // nil has no values

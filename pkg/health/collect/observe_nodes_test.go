@@ -81,7 +81,7 @@ func TestAPodThatIsGoneHasNoLog(t *testing.T) {
 
 func TestAnotherServerIsFoundOrNotKnown(t *testing.T) {
 	for _, other := range []health.ControlNode{{Name: "b"}, {Name: "b", RunsEtcd: true}, {Name: "b", Late: true}} {
-		f := &health.Observation{ControlPlane: health.SeenAs([]health.ControlNode{{Name: "a"}, other})}
+		f := &health.Observation{ControlPlane: health.Known([]health.ControlNode{{Name: "a"}, other})}
 		f.Members = []etcd.MemberView{{Node: "a", Member: &etcd.Member{}}}
 		keepOtherServers(f)
 		if slices.Contains(f.Outsiders(), other) != other.RunsEtcd || f.ControlPlane.Known() == other.Late {

@@ -97,7 +97,7 @@ func TestStartedAnew(t *testing.T) {
 	}
 	expired, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
-	if got := health.ReadSeen(startedAnew(expired, client, "/blank", before, now)); got.Known() {
+	if got := health.FactOf(startedAnew(expired, client, "/blank", before, now)); got.Known() {
 		t.Errorf("after the deadline: %+v", got)
 	}
 }

@@ -62,7 +62,7 @@ func Recognise(ctx context.Context, c *connect.Cluster, overview etcd.Overview, 
 }
 
 // recognise takes the command lines of the members, by their sources.
-func recognise(ctx context.Context, c *connect.Cluster, overview etcd.Overview, flags map[string]health.Seen[map[string]string]) distro.System {
+func recognise(ctx context.Context, c *connect.Cluster, overview etcd.Overview, flags map[string]health.Fact[map[string]string]) distro.System {
 	for _, view := range overview.Members {
 		if s := distro.ByPath(cmp.Or(flags[view.Source].Value["cert-file"], flags[view.Source].Value["config-file"])); s.Known() {
 			return s
