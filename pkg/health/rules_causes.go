@@ -39,7 +39,14 @@ type suspect struct {
 	fits  func(facts) (cause, bool)
 }
 
+// withoutSuspects empties the list of suspects, so that the drills see what a situation shows that no rule has foreseen.
+// Only the linker sets it: -ldflags "-X github.com/kubectl-etcd/kubectl-etcd/pkg/health.withoutSuspects=1".
+var withoutSuspects string
+
 func suspects() []suspect {
+	if withoutSuspects != "" {
+		return nil
+	}
 	return []suspect{
 		{"unlisted", membership, facts.unlisted},
 		{"identity", membership, facts.mistakenIdentity},
