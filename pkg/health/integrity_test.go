@@ -317,7 +317,8 @@ func readyCases() []checkCase {
 		{id: "H48", name: "but may be corrupt", change: both(asLearner(2), fails(2, "data_corruption")), level: Critical, says: "data_corruption fails"},
 		{id: "H48", name: "a voter is no learner", change: fails(2, "non_learner"), level: Critical, says: "non_learner fails (etcd-node2)"},
 		{id: "H48", name: "silence hides nothing", change: both(fails(1, "serializable_read"), func(f *Facts) { kill(f, 0) }), level: Critical, says: "etcd-node0: it does not answer"},
-		{id: "H48", name: "one runs, but is too slow", level: Info, says: "has left out etcd-node1", change: func(f *Facts) { f.Members[1].Ready = Unknown[map[string]bool](TooLate) }},
+		{id: "H48", name: "one runs, but is too slow", level: Info, says: "has left out etcd-node1",
+			change: func(f *Facts) { f.Members[1].Ready = Unknown[map[string]bool](TooLate) }},
 		{id: "H48", name: "an older version", change: none, level: Unmeasured, says: "no such page"},
 	}
 }
