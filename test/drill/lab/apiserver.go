@@ -10,6 +10,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"strings"
@@ -19,6 +20,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/grpclog"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -36,6 +38,8 @@ const (
 	// renewEvery is how often a node's Lease is renewed. A real kubelet takes 10 s.
 	renewEvery = 2 * time.Second
 	etcdLimit  = 5 * time.Second
+	// checkLimit is the default of --etcd-healthcheck-timeout and --etcd-readycheck-timeout.
+	checkLimit = 2 * time.Second
 )
 
 // Encode returns an object as an API server stores it.
@@ -72,7 +76,9 @@ type apiServer struct {
 	k3s           *k3s // in which it runs, with a scheduler; nil in a pod
 }
 
+// runAPIServer returns only if it fails.
 func runAPIServer(args []string) (err error) {
+	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, grpcWarnings{}, io.Discard))
 	flags := map[string]string{}
 	for _, arg := range args {
 		name, value, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
@@ -138,7 +144,7 @@ func (s *apiServer) report() {
 		cancel()
 		if renewed++; err != nil {
 			renewed = 0
-			_, _ = fmt.Fprintln(os.Stderr, err)
+			logError("status.go:71", "Unhandled Error", err)
 		}
 	}
 }
@@ -203,7 +209,10 @@ func (s *apiServer) ensure(ctx context.Context, key, mark string, object runtime
 
 func podKey(namespace, name string) string { return "/registry/pods/" + namespace + "/" + name }
 
-var errNotFound = apiserver.Error(http.StatusNotFound, "not found")
+var (
+	errNotFound    = apiserver.Error(http.StatusNotFound, "not found")
+	errUnsupported = apiserver.Error(http.StatusMethodNotAllowed, "not supported")
+)
 
 // routes has the health checks, and enough about pods to create one and see it scheduled.
 func (s *apiServer) routes() http.Handler {
@@ -220,12 +229,11 @@ func (s *apiServer) routes() http.Handler {
 			return apiserver.Encode(object), nil
 		})
 	}
-	// No other pods than static ones run here, so lists are empty.
-	for _, path := range []string{"/readyz", "/livez", "/healthz", "/api/v1/pods", "/api/v1/nodes/{node}/proxy/runningpods/"} {
-		handle("GET "+path, func(ctx context.Context, _ *http.Request, _ string) (runtime.Object, error) {
-			_, err := s.etcd.Get(ctx, "/registry/health")
-			return &corev1.PodList{}, err
-		})
+	for _, path := range []string{"/readyz", "/livez", "/healthz"} {
+		api.Handle("GET "+path, s.checkHealth)
+	}
+	for _, path := range []string{"/api/v1/pods", "/api/v1/nodes/{node}/proxy/runningpods/"} {
+		handle("GET "+path, s.listPods)
 	}
 	handle("PATCH /api/v1/nodes/{name}", func(context.Context, *http.Request, string) (runtime.Object, error) {
 		return NodeObject(s.node, s.address), nil // only a real kubeadm reads its annotation
@@ -233,10 +241,14 @@ func (s *apiServer) routes() http.Handler {
 	handle("DELETE /api/v1/nodes/{name}", s.deleteNode)
 	const pods = "/api/v1/namespaces/{namespace}/pods"
 	for _, path := range []string{"/api/v1/nodes/{name}", pods} { // "not found" would be a statement about the cluster
-		api.Answer(path, func(*http.Request) (string, error) {
-			return "", apiserver.Error(http.StatusMethodNotAllowed, "not supported")
-		})
+		api.Answer(path, func(*http.Request) (string, error) { return "", errUnsupported })
 	}
+	handle("GET "+pods, func(ctx context.Context, r *http.Request, key string) (runtime.Object, error) {
+		if !strings.HasPrefix(r.URL.Query().Get("fieldSelector"), "metadata.name=") { // an empty list would deny the mirror pods
+			return nil, errUnsupported
+		}
+		return s.listPods(ctx, r, key)
+	})
 	handle("POST "+pods, s.createPod)
 	handle("GET "+pods+"/{name}", s.getPod)
 	handle("DELETE "+pods+"/{name}", func(ctx context.Context, r *http.Request, key string) (runtime.Object, error) {
@@ -247,6 +259,27 @@ func (s *apiServer) routes() http.Handler {
 		return pod, err
 	})
 	return api
+}
+
+// checkHealth answers as k8s.io/apiserver does (pkg/server/healthz, handleRootHealth).
+func (s *apiServer) checkHealth(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), checkLimit)
+	defer cancel()
+	name := strings.TrimPrefix(r.URL.Path, "/")
+	switch _, err := s.etcd.Get(ctx, "/registry/health"); {
+	case err != nil:
+		http.Error(w, "[+]ping ok\n[-]etcd failed: reason withheld\n"+name+" check failed", http.StatusInternalServerError)
+	case r.URL.Query().Has("verbose"):
+		_, _ = io.WriteString(w, "[+]ping ok\n[+]etcd ok\n"+name+" check passed\n")
+	default:
+		_, _ = io.WriteString(w, "ok")
+	}
+}
+
+// listPods reads etcd. No other pods than static ones run here, so the list is empty.
+func (s *apiServer) listPods(ctx context.Context, _ *http.Request, _ string) (runtime.Object, error) {
+	_, err := s.etcd.Get(ctx, "/registry/health")
+	return &corev1.PodList{}, err
 }
 
 func (s *apiServer) createPod(ctx context.Context, r *http.Request, prefix string) (runtime.Object, error) {

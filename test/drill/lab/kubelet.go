@@ -50,8 +50,9 @@ type staticPod struct {
 // kubelet runs the manifests of a node.
 type kubelet struct {
 	node   string
-	parsed map[string]*corev1.Pod // by UID; nil if it is no pod
+	parsed map[string]*corev1.Pod // by UID
 	pods   map[string]*staticPod  // by name
+	logged map[string]time.Time   // when each error was last logged
 
 	systemd *systemd // which shares the process, or nil
 }
@@ -63,7 +64,7 @@ const kubeletHealth = "127.0.0.1:10248"
 func boot(root string, layout judge.Layout) (err error) {
 	off := make(chan os.Signal, 1)
 	signal.Notify(off, syscall.SIGTERM)
-	k := kubelet{node: filepath.Base(root), parsed: map[string]*corev1.Pod{}, pods: map[string]*staticPod{}}
+	k := kubelet{node: filepath.Base(root), parsed: map[string]*corev1.Pod{}, pods: map[string]*staticPod{}, logged: map[string]time.Time{}}
 	if err := errors.Join(unix.Sethostname([]byte(k.node)), mount("proc", root+"/proc", "proc", 0, ""), os.Chdir(root)); err != nil {
 		return err
 	}
@@ -154,8 +155,13 @@ func (k *kubelet) reap() {
 			k.systemd.ended(pid)
 		}
 		for _, p := range k.pods {
-			if p.pid == pid {
-				p.pid, p.next = 0, time.Now().Add(min(time.Duration(p.starts)*time.Second, maxBackOff))
+			if p.pid != pid {
+				continue
+			}
+			pause := min(time.Duration(p.starts)*time.Second, maxBackOff)
+			p.pid, p.next = 0, time.Now().Add(pause)
+			if p.starts > 1 && p.stopping.IsZero() { // a real kubelet restarts at once after the first end
+				k.logFailedStart(p, fmt.Errorf("CrashLoopBackOff: back-off %s restarting failed container=%s", pause, p.spec.Spec.Containers[0].Name))
 			}
 		}
 	}
@@ -183,36 +189,68 @@ func (k *kubelet) sync() {
 		if p = k.pods[name]; p.pid == 0 && time.Now().After(p.next) {
 			if err := k.start(p); err != nil {
 				_, _ = fmt.Fprintf(os.Stderr, "(the kubelet of %s can't start %s: %v)\n", k.node, name, err)
+				k.logFailedStart(p, err)
 				p.next = time.Now().Add(maxBackOff)
 			}
 		}
 	}
 }
 
+// logError adds an error to the kubelet's journal, unless it has just done so.
+func (k *kubelet) logError(source, text string) {
+	if time.Since(k.logged[text]) < maxBackOff {
+		return
+	}
+	k.logged[text] = time.Now()
+	if err := addToJournal("kubelet", klogLine('E', source, text)); err != nil {
+		_, _ = fmt.Fprintf(os.Stderr, "(the kubelet of %s can't log: %v)\n", k.node, err)
+	}
+}
+
+func (k *kubelet) logFailedStart(p *staticPod, err error) {
+	why := fmt.Sprintf(`failed to "StartContainer" for %q with %v`, p.spec.Spec.Containers[0].Name, err)
+	k.logError("pod_workers.go:1301", fmt.Sprintf(`"Error syncing pod, skipping" err=%q pod="%s/%s-%s"`, why, p.spec.Namespace, p.spec.Name, k.node))
+}
+
 // read returns the pods of all files that are not hidden, by name.
 func (k *kubelet) read() map[string]*staticPod {
 	pods := map[string]*staticPod{}
 	if !configured() {
+		if !exists(judge.KubeletOff) && exists(Manifest(Etcd)) {
+			k.logError("run.go:72", `"command failed" err="failed to load kubelet config file, error: open `+kubeletConfigFile+`: no such file or directory"`)
+		}
 		return pods
 	}
 	files, _ := os.ReadDir(manifests) // without the folder, there are no pods
 	for _, file := range files {
-		text, err := os.ReadFile(filepath.Join(manifests, file.Name()))
+		path := filepath.Join(manifests, file.Name())
+		text, err := os.ReadFile(path)
 		if err != nil || strings.HasPrefix(file.Name(), ".") {
 			continue
 		}
 		uid := podUID(text)
-		if _, known := k.parsed[uid]; !known {
-			k.parsed[uid] = nil
-			if pod := new(corev1.Pod); yaml.Unmarshal(text, pod) == nil && len(pod.Spec.Containers) > 0 && len(pod.Spec.Containers[0].Command) > 0 {
-				k.parsed[uid] = pod
-			}
+		if k.parsed[uid] == nil {
+			k.parsed[uid], err = parsePod(text)
 		}
-		if pod := k.parsed[uid]; pod != nil && pods[pod.Name] == nil {
+		if err != nil {
+			why := fmt.Sprintf("%s: couldn't parse as pod(%v), please check config file", path, err)
+			k.logError("file.go:187", fmt.Sprintf(`"Could not process manifest file" err=%q path=%q`, why, path))
+		} else if pod := k.parsed[uid]; pods[pod.Name] == nil {
 			pods[pod.Name] = &staticPod{uid: uid, spec: pod}
 		}
 	}
 	return pods
+}
+
+func parsePod(manifest []byte) (*corev1.Pod, error) {
+	pod := new(corev1.Pod)
+	if err := yaml.Unmarshal(manifest, pod); err != nil {
+		return nil, err
+	}
+	if len(pod.Spec.Containers) == 0 || len(pod.Spec.Containers[0].Command) == 0 {
+		return nil, errors.New("it has no container with a command")
+	}
+	return pod, nil
 }
 
 func podUID(manifest []byte) string { return fmt.Sprintf("%x", sha256.Sum256(manifest))[:32] }
@@ -277,6 +315,9 @@ func mountContainer(pod *corev1.Pod) error {
 	}
 	c := pod.Spec.Containers[0]
 	version := strings.TrimSuffix(c.Image[strings.LastIndexByte(c.Image, ':')+1:], "-0")
+	if !exists(Image(version)) {
+		return fmt.Errorf("ErrImagePull: failed to pull and unpack image %q: not found", c.Image)
+	}
 	err := errors.Join(bind(filepath.Join(images, version), container+"/usr/local/bin/etcd"), bind("/proc", container+"/proc"), bind("/etc/hosts", container+"/etc/hosts"))
 	for _, m := range c.VolumeMounts {
 		at := slices.IndexFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == m.Name && v.HostPath != nil })

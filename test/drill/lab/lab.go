@@ -113,7 +113,7 @@ func New(p Programs, layout judge.Layout, etcd string) (*Lab, error) {
 	err := errors.Join(
 		write(Laptop+"/bin/ssh", fmt.Appendf(nil, sshScript, path), 0o755), write(Bin+"/systemctl", []byte(systemctlScript), 0o755),
 		write(Bin+"/kubectl", []byte(kubectlScript), 0o755), write(Bin+"/sha256sum", fmt.Appendf(nil, sumScript, p.Sum), 0o755),
-		os.MkdirAll(hosts, 0o755), write(release, []byte(l.Kubernetes), 0o644),
+		write(Bin+"/journalctl", []byte(journalctlScript), 0o755), os.MkdirAll(hosts, 0o755), write(release, []byte(l.Kubernetes), 0o644),
 		write(Laptop+"/kubeconfig", []byte("apiVersion: v1\nkind: Config\n"), 0o600),
 		write(Laptop+"/ca.crt", l.authorities.etcd.certificate, 0o644), client.save(Laptop+"/client"),
 		ip(0, "link set lo up", "link add br0 type bridge", "address add 10.9.0.1/24 dev br0", "link set br0 up"),
@@ -173,7 +173,8 @@ func StandIn(argv []string) (ok bool, err error) {
 	case "kubeadm":
 		return true, runKubeadm(argv[1:])
 	case APIServer:
-		return true, runAPIServer(argv[1:])
+		logError("run.go:72", "command failed", runAPIServer(argv[1:]))
+		os.Exit(1) //nolint:forbidigo // this is the main of a stand-in, whose log has only klog's lines
 	case controllerManager, scheduler:
 		for {
 			_ = unix.Pause() // a signal that ends the process doesn't return

@@ -72,7 +72,7 @@ func (n *Node) installSystem() (err error) {
 		return err
 	}
 	return errors.Join(
-		write(n.Path(localBin+"/systemctl"), []byte(serviceScript), 0o755), write(n.Path(localBin+"/journalctl"), []byte(journalctlScript), 0o755),
+		write(n.Path(localBin+"/systemctl"), []byte(serviceScript), 0o755),
 		write(n.Path(localBin+"/systemd-run"), []byte(systemdRunScript), 0o755),
 	)
 }

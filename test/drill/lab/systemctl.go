@@ -54,20 +54,6 @@ cat/*) cat "$file" ;;
 esac
 `
 
-// journalctlScript prints a unit's last lines, as with --output=cat. Of --since it knows only @SECONDS.
-const journalctlScript = `#!/bin/sh
-unit= lines=+1 since=0 last=
-for arg; do
-	case $last/$arg in
-	-u/* | */--unit=*) unit=${arg#--unit=} ;;
-	-n/* | */--lines=*) lines=${arg#--lines=} ;;
-	*/--since=@*) since=${arg#--since=@} ;;
-	esac
-	last=$arg
-done
-awk -v since="$since" '$1 >= since { print substr($0, length($1) + 2) }' "` + journal + `/${unit%.service}" 2>/dev/null | tail -n "$lines"
-`
-
 // systemdRunScript starts a command that outlives its caller.
 const systemdRunScript = `#!/bin/sh
 while case $1 in -*) true ;; *) false ;; esac; do shift; done

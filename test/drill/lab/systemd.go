@@ -23,7 +23,6 @@ const (
 	units    = "/etc/systemd/system"
 	enabled  = units + "/multi-user.target.wants"
 	states   = "/run/lab/state"
-	journal  = "/var/log/journal"
 	localBin = "/usr/local/bin"
 )
 
@@ -94,7 +93,7 @@ func bootSystemd(name string) (*systemd, error) {
 	s := &systemd{name: name, notified: make(chan struct{}, 1)}
 	err := errors.Join(
 		os.RemoveAll("/run/lab"), os.RemoveAll("/run/systemd"),
-		os.MkdirAll("/run/systemd/system", 0o755), os.MkdirAll(judge.ActiveUnits, 0o755), os.MkdirAll(journal, 0o755),
+		os.MkdirAll("/run/systemd/system", 0o755), os.MkdirAll(judge.ActiveUnits, 0o755),
 	)
 	if err == nil && exists(filepath.Join(enabled, name+".service")) {
 		err = write(filepath.Join(judge.ActiveUnits, name), nil, 0o644)
@@ -162,7 +161,7 @@ func (s *systemd) start() error {
 	if !u.mayStart() {
 		return os.RemoveAll(filepath.Join(judge.ActiveUnits, s.name))
 	}
-	log, err := os.OpenFile(filepath.Join(journal, s.name), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	log, err := openJournal(s.name)
 	if err != nil {
 		return err
 	}
@@ -171,7 +170,6 @@ func (s *systemd) start() error {
 		return errors.Join(err, log.Close())
 	}
 	defer to.Close() //nolint:errcheck // the service has its own copy
-	go copyLog(log, from, func(now time.Time) string { return fmt.Sprint(now.Unix()) })
 	lines := slices.Clone(u["Environment"])
 	for _, file := range u["EnvironmentFile"] {
 		lines = append(lines, assignments(strings.TrimPrefix(file, "-"))...)
@@ -189,7 +187,9 @@ func (s *systemd) start() error {
 	}
 	s.Invocation = rand.Text()
 	argv := strings.Fields(u["ExecStart"][0])
-	if s.PID, err = syscall.ForkExec(argv[0], argv, attr); err != nil {
+	s.PID, err = syscall.ForkExec(argv[0], argv, attr)
+	go copyLog(log, from, journalPrefix(s.name, s.PID))
+	if err != nil {
 		return fmt.Errorf("start %s: %w", s.name, err)
 	}
 	return nil
