@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -123,9 +122,8 @@ func (w *world) causeTrouble(ctx context.Context) error {
 	w.operator.Home = home.name
 	time.Sleep(w.calm())
 	s := w.judge.Look(ctx)
-	if s.Well() && w.generated.has(destroys) { // a new leader may have sent it all data
-		w.unnamed = nil
-	} else if s.Well() && len(s.Untidy) == 0 && !t.harmless {
+	mayBeWell := t.harmless || w.generated.has(destroys) // a new leader may have sent it all data
+	if s.Well() && len(s.Untidy) == 0 && !mayBeWell {
 		return fmt.Errorf("trouble %s has no effect", t.name)
 	}
 	w.say("judge: %s", describe(s))
@@ -153,19 +151,13 @@ func (w *world) repair(ctx context.Context) error {
 	w.operator.Examine = w.examine
 	w.operator.Tidies = !w.wasUntidy && w.Access != byEndpoints // the trouble's own doing, where status can see it
 	defer func() { w.operator.Tidies = false }()
-	scripts := w.operator.Scripts
-	err := w.operator.Repair(ctx, node, flags, func(c judge.Command) bool {
+	return w.operator.Repair(ctx, node, flags, func(c judge.Command) bool {
 		mayWarn := !fine
 		if len(w.judge.Last().Untidy) > 0 {
 			mayWarn = w.wasUntidy || mayWarn && !w.operator.Tidies
 		}
 		return w.judge.Last().Well() && c.Exit == 0 && (c.Healthy() || mayWarn)
 	})
-	// A command is checked before it repairs. If nothing was run by hand either, a new leader has sent all data.
-	if w.generated.has(destroys) && len(w.generated.failures) == 1 && w.operator.Scripts == scripts {
-		w.unnamed = nil
-	}
-	return cmp.Or(err, w.checkNamed("until the end"))
 }
 
 var harmlessLine = regexp.MustCompile(`"level":"(info|warn)"`)

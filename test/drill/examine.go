@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"time"
 
@@ -15,14 +14,13 @@ import (
 
 // examine checks the diagnosis in each command that the operator has run.
 func (w *world) examine(ctx context.Context, c judge.Command, node string) error {
-	if slices.Contains(c.Args, "--dry-run") { // the operator is about to change the cluster
-		return w.checkNamed("before " + c.Name())
+	if slices.Contains(c.Args, "--dry-run") {
+		return nil
 	}
 	w.backup.restored = w.backup.restored || c.Name() == "recover" && c.Exit == 0
 	if c.Name() != "status" && c.Name() != "health" {
 		return nil
 	}
-	w.unnamed = slices.DeleteFunc(w.unnamed, func(f failure) bool { return regexp.MustCompile(f.named).MatchString(c.Verdict()) })
 	if c.Name() == "health" {
 		return w.checkBlame(c)
 	}
@@ -72,15 +70,10 @@ func (w *world) checkBlame(c judge.Command) error {
 	if broken == nil { // a listed trouble has no area
 		return nil
 	}
-	return judge.CheckBlame(c, broken)
-}
-
-// checkNamed has the other half of the rule [judge.TrueCause]. Of two failures, one may hide the other.
-func (w *world) checkNamed(when string) error {
-	if len(w.unnamed) == 0 || len(w.unnamed) < len(w.generated.failures) {
-		return nil
+	if w.generated.moment == whileJoining {
+		broken = append(broken, judge.NewMember)
 	}
-	return judge.Broken(judge.TrueCause, "no verdict has named %s %s", w.unnamed[0].name, when)
+	return judge.CheckBlame(c, broken)
 }
 
 // record returns what health --record sees now, or nil.

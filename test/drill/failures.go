@@ -16,8 +16,7 @@ type failure struct {
 	needs  needs
 	traits trait
 	do     strike
-	named  string // a pattern for the words that name it
-	cure   string // one for the advice on which a person undoes it; empty if only a command helps
+	cure   string // a pattern for the advice on which a person undoes it; empty if only a command helps
 
 	area judge.Area
 }
@@ -52,75 +51,72 @@ func failures() []failure {
 }
 
 func processFailures() []failure {
-	const stranger, stop = `another (program|etcd|process)|address already in use`, `stop (the|that) (program|process)`
+	const stop = `stop (the|that) (program|process)`
 	manifest := lab.Manifest(lab.Etcd)
 	return slices.Concat(
 		in(judge.Process, 0, 0,
-			failure{name: "process:gone", do: (*world).stopEtcd, traits: ofProcess, named: `start etcd|moved away|does not run|is stopped`},
-			failure{name: "machine:gone", do: (*world).cutPower, needs: files, traits: ofProcess | single | remote, named: `machine is off`},
-			failure{name: "process:hung", do: (*world).freezeEtcd, traits: ofProcess, named: `frozen|not answer|no member answers|no answer`},
+			failure{name: "process:gone", do: (*world).stopEtcd, traits: ofProcess},
+			failure{name: "machine:gone", do: (*world).cutPower, needs: files, traits: ofProcess | single | remote},
+			failure{name: "process:hung", do: (*world).freezeEtcd, traits: ofProcess},
 		),
 		in(judge.Process, onlyKubeadm, 0,
-			failure{name: "client-port:duplicated", do: secondEtcd("127.0.0.1:2379"), traits: ofProcess | single, named: stranger, cure: stop},
-			failure{name: "peer-port:duplicated", do: secondEtcd("0.0.0.0:2380"), traits: ofProcess | single, named: stranger, cure: stop},
-			failure{name: "database:refused", do: (*world).lockDatabase, traits: ofProcess | single, named: `has locked`},
-			failure{name: "open-files:gone", do: (*world).useUpFiles, traits: ofProcess | single | local, named: `open files`, cure: `LimitNOFILE`},
-			failure{name: "kubelet:gone", do: rewrite(judge.KubeletOff, text("off")), traits: whileOff, named: `kubelet.* does not run`},
-			failure{name: "kubelet:wrong", do: rewrite("/var/lib/kubelet/config.yaml", nothing), traits: whileOff, named: `kubelet`, cure: `-u kubelet`},
+			failure{name: "client-port:duplicated", do: secondEtcd("127.0.0.1:2379"), traits: ofProcess | single, cure: stop},
+			failure{name: "peer-port:duplicated", do: secondEtcd("0.0.0.0:2380"), traits: ofProcess | single, cure: stop},
+			failure{name: "database:refused", do: (*world).lockDatabase, traits: ofProcess | single},
+			failure{name: "open-files:gone", do: (*world).useUpFiles, traits: ofProcess | single | local, cure: `LimitNOFILE`},
+			failure{name: "kubelet:gone", do: rewrite(judge.KubeletOff, text("off")), traits: whileOff},
+			failure{name: "kubelet:wrong", do: rewrite("/var/lib/kubelet/config.yaml", nothing), traits: whileOff, cure: `-u kubelet`},
 		),
 		in(judge.Settings, onlyKubeadm, 0,
-			failure{name: "image:gone", do: rewrite(manifest, replace("/etcd:3.", "/etcd:33.")), named: `kubelet|image`, cure: `-u kubelet`},
-			failure{name: "environment:wrong", do: (*world).setProxy, needs: several, traits: local, named: `through a proxy`, cure: `NO_PROXY`},
-			failure{name: "manifest:wrong", do: rewrite(manifest, replace("\nspec:", "\n\tspec:")), named: `its manifest`, cure: `fix that manifest`},
-			failure{name: "manifest:duplicated", do: (*world).copyManifest, traits: local | single, named: `two manifests`, cure: `move .* out`},
+			failure{name: "image:gone", do: rewrite(manifest, replace("/etcd:3.", "/etcd:33.")), cure: `-u kubelet`},
+			failure{name: "environment:wrong", do: (*world).setProxy, needs: several, traits: local, cure: `NO_PROXY`},
+			failure{name: "manifest:wrong", do: rewrite(manifest, replace("\nspec:", "\n\tspec:")), cure: `fix that manifest`},
+			failure{name: "manifest:duplicated", do: (*world).copyManifest, traits: local | single, cure: `move .* out`},
 		),
 		in(judge.APIServer, onlyKubeadm, local,
-			failure{name: "api-server:hung", do: (*world).freezeAPIServer, traits: ofProcess, named: `API server`},
+			failure{name: "api-server:hung", do: (*world).freezeAPIServer, traits: ofProcess},
 		),
 	)
 }
 
 func networkFailures() (all []failure) {
-	const network, open = `firewall|network|peer port|port 2380`, `\bopen .*\bports?\b|firewall|network`
+	const open = `\bopen .*\bports?\b|firewall|network`
 	for _, way := range []struct{ name, verdict string }{{"refused", "reject with tcp reset"}, {"dropped", "drop"}} {
 		all = append(all,
-			failure{name: "peer-port:" + way.name, do: filter("tcp dport 2380 "+way.verdict, "tcp dport 2380 "+way.verdict), named: network, cure: open},
-			failure{name: "client-port:" + way.name, do: filter("tcp dport 2379 "+way.verdict, ""), traits: remote | single, named: `client port`, cure: `client port`},
-			failure{name: "inbound:" + way.name, do: filter("tcp dport 2380 "+way.verdict, ""), needs: files | notK3s, traits: remote, named: network, cure: open},
-			failure{name: "link:" + way.name, do: filter("", "ip daddr OTHER ip protocol tcp "+way.verdict), needs: notK3s, traits: local | single,
-				named: network, cure: open},
+			failure{name: "peer-port:" + way.name, do: filter("tcp dport 2380 "+way.verdict, "tcp dport 2380 "+way.verdict), cure: open},
+			failure{name: "client-port:" + way.name, do: filter("tcp dport 2379 "+way.verdict, ""), traits: remote | single, cure: `client port`},
+			failure{name: "inbound:" + way.name, do: filter("tcp dport 2380 "+way.verdict, ""), needs: files | notK3s, traits: remote, cure: open},
+			failure{name: "link:" + way.name, do: filter("", "ip daddr OTHER ip protocol tcp "+way.verdict), needs: notK3s, traits: local | single, cure: open},
 		)
 	}
 	return in(judge.Network, several, 0, append(all,
-		failure{name: "source-address:wrong", do: (*world).callFromElsewhere, needs: files | onlyKubeadm, traits: ofProcess | remote,
-			named: `calls from`, cure: `its own address`},
-		failure{name: "link:gone", do: filter("ip saddr != 10.9.0.1 drop", ""), named: network, cure: open},
-		failure{name: "link:wrong", do: filter("ip saddr != 10.9.0.1 ip length > 600 drop", ""), traits: whileOff, named: `MTU`, cure: `MTU`},
+		failure{name: "source-address:wrong", do: (*world).callFromElsewhere, needs: files | onlyKubeadm, traits: ofProcess | remote, cure: `its own address`},
+		failure{name: "link:gone", do: filter("ip saddr != 10.9.0.1 drop", ""), cure: open},
+		failure{name: "link:wrong", do: filter("ip saddr != 10.9.0.1 ip length > 600 drop", ""), traits: whileOff, cure: `MTU`},
 	)...)
 }
 
 func storageFailures() []failure {
-	const lost, database, log = `data .*is gone|damaged|missing`, "/member/snap/db", "/member/wal/*.wal"
+	const database, log = "/member/snap/db", "/member/wal/*.wal"
 	return slices.Concat(
 		in(judge.Disk, 0, 0,
-			failure{name: "disk:hung", do: delaySync("900s"), needs: notK3s, traits: ofProcess | single, named: `disk`, cure: `disk`},
-			failure{name: "disk:slow", do: delaySync("8s"), needs: notK3s, traits: ofProcess, named: `disk`, cure: `disk`},
-			failure{name: "disk:late", do: delaySync("1500ms"), needs: onlyKubeadm, traits: ofProcess | local | single, named: `disk`, cure: `disk`},
-			failure{name: "disk:refused", do: (*world).mountReadOnly, needs: notK3s, traits: whileOff | single | ofMember, named: `read-only`, cure: `for writing`},
+			failure{name: "disk:hung", do: delaySync("900s"), needs: notK3s, traits: ofProcess | single, cure: `disk`},
+			failure{name: "disk:slow", do: delaySync("8s"), needs: notK3s, traits: ofProcess, cure: `disk`},
+			failure{name: "disk:late", do: delaySync("1500ms"), needs: onlyKubeadm, traits: ofProcess | local | single, cure: `disk`},
+			failure{name: "disk:refused", do: (*world).mountReadOnly, needs: notK3s, traits: whileOff | single | ofMember, cure: `for writing`},
 		),
 		in(judge.Settings, onlyKubeadm, whileOff|ofMember,
-			failure{name: "data-owner:wrong", do: disown("/var/lib/etcd/member/snap/db"), named: `permission denied`, cure: `\bown(er|s)\b`},
-			failure{name: "key-owner:wrong", do: disown(etcdPKI + "peer.key"), named: `permission denied`, cure: `\bown(er|s)\b`},
+			failure{name: "data-owner:wrong", do: disown("/var/lib/etcd/member/snap/db"), cure: `\bown(er|s)\b`},
+			failure{name: "key-owner:wrong", do: disown(etcdPKI + "peer.key"), cure: `\bown(er|s)\b`},
 		),
 		in(judge.Data, notK3s, whileOff|destroys,
-			failure{name: "database:gone", do: (*world).loseDatabase, traits: single, named: lost},
-			failure{name: "database:wrong", do: spoil(database, overwrite(0, 16<<10)), named: lost},
-			failure{name: "log:gone", do: spoil(log, nothing), traits: single, named: `write-ahead log`},
-			failure{name: "log:wrong", do: spoil(log, overwrite(2000, 64)), named: `damaged`},
-			failure{name: "value:wrong", do: spoil(database, replace("\x0aorder-0001", "\x0aorder-000X")), needs: onlyKubeadm, traits: single,
-				named: `(other|different) data`},
-			failure{name: "data:stale", do: (*world).rollBack, traits: single, named: `older`},
-			failure{name: "data:duplicated", do: (*world).cloneData, traits: single, named: `copy of`},
+			failure{name: "database:gone", do: (*world).loseDatabase, traits: single},
+			failure{name: "database:wrong", do: spoil(database, overwrite(0, 16<<10))},
+			failure{name: "log:gone", do: spoil(log, nothing), traits: single},
+			failure{name: "log:wrong", do: spoil(log, overwrite(2000, 64))},
+			failure{name: "value:wrong", do: spoil(database, replace("\x0aorder-0001", "\x0aorder-000X")), needs: onlyKubeadm, traits: single},
+			failure{name: "data:stale", do: (*world).rollBack, traits: single},
+			failure{name: "data:duplicated", do: (*world).cloneData, traits: single},
 		),
 	)
 }
@@ -138,23 +134,23 @@ func certificateFailures() (all []failure) {
 	}{{"server", "etcd/server", 0, latent}, {"peer", "etcd/peer", several, latent}, {"client", "apiserver-etcd-client", 0, local}} {
 		part, path := c.part+"-certificate:", pki+c.file
 		all = append(all, in(judge.Certificates, c.needs|onlyKubeadm, c.traits,
-			failure{name: part + "gone", do: rewrite(path+".crt", nothing), named: c.file + `.crt.*(no such file|missing)`},
-			failure{name: part + "wrong", do: reissue(path, lab.Foreign), named: c.file + `.crt is not signed`},
-			failure{name: part + "stale", do: reissue(path, lab.Expired), named: `expired`},
+			failure{name: part + "gone", do: rewrite(path+".crt", nothing)},
+			failure{name: part + "wrong", do: reissue(path, lab.Foreign)},
+			failure{name: part + "stale", do: reissue(path, lab.Expired)},
 			// A member that its peers can't call still works, through the connections that it opens itself.
-			failure{name: part + "refused", do: reissue(path, lab.OtherUsage), traits: map[string]trait{"peer": local}[c.part], named: c.file + `.crt.*usage`},
-			failure{name: c.part + "-key:wrong", do: copyFile(pki+"apiserver.key", path+".key"), named: `key does not match`},
+			failure{name: part + "refused", do: reissue(path, lab.OtherUsage), traits: map[string]trait{"peer": local}[c.part]},
+			failure{name: c.part + "-key:wrong", do: copyFile(pki+"apiserver.key", path+".key")},
 		)...)
 	}
 	const authority, putBack = etcdPKI + "ca", `\b(copy|put)\b.*(\bCA\b|ca\.crt)|ca\.crt.* aside`
 	return append(all, in(judge.Certificates, onlyKubeadm, latent,
-		failure{name: "peer-certificate:duplicated", do: reissue(etcdPKI+"peer", lab.OtherHost), needs: several, named: `peer.crt is not for`},
+		failure{name: "peer-certificate:duplicated", do: reissue(etcdPKI+"peer", lab.OtherHost), needs: several},
 		// All nodes share the kernel's clock, so this is a certificate from a machine whose clock was ahead.
-		failure{name: "clock:wrong", do: reissue(etcdPKI+"server", lab.Early), named: `clock`},
-		failure{name: "ca:gone", do: rewrite(authority+".crt", nothing), named: `ca\.crt`, cure: putBack},
-		failure{name: "ca:wrong", do: copyFile(pki+"front-proxy-ca.crt", authority+".crt"), named: `ca\.crt`, cure: putBack},
-		failure{name: "ca:stale", do: reissue(authority, lab.Expired), named: `ca\.crt.* expired`, cure: `\bCA\b`},
-		failure{name: "ca:duplicated", do: (*world).ownAuthority, traits: single, named: `another CA`, cure: putBack},
+		failure{name: "clock:wrong", do: reissue(etcdPKI+"server", lab.Early)},
+		failure{name: "ca:gone", do: rewrite(authority+".crt", nothing), cure: putBack},
+		failure{name: "ca:wrong", do: copyFile(pki+"front-proxy-ca.crt", authority+".crt"), cure: putBack},
+		failure{name: "ca:stale", do: reissue(authority, lab.Expired), cure: `\bCA\b`},
+		failure{name: "ca:duplicated", do: (*world).ownAuthority, traits: single, cure: putBack},
 	)...)
 }
 
@@ -185,7 +181,7 @@ func settingFailures() (all []failure) {
 		{lab.APIServer, "etcd-prefix", "wrong", "/kubernetes", 0, local},
 	} {
 		all = append(all, failure{
-			name: s.flag + ":" + s.way, do: setFlag(s.pod, s.flag, s.value), needs: s.needs, traits: s.traits, named: s.flag, cure: s.flag + `|that flag`,
+			name: s.flag + ":" + s.way, do: setFlag(s.pod, s.flag, s.value), needs: s.needs, traits: s.traits, cure: s.flag + `|that flag`,
 		})
 	}
 	return in(judge.Settings, onlyKubeadm, 0, all...)

@@ -171,7 +171,6 @@ func (g generated) cause(ctx context.Context, w *world, hit []*node) error {
 }
 
 func (w *world) inflict(ctx context.Context, f failure, hit []*node, when moment) error {
-	w.unnamed = append(w.unnamed, f)
 	strike := func(n *node) error {
 		d, err := f.do(w, ctx, n)
 		d.failure, d.node = f, n

@@ -77,8 +77,7 @@ type world struct {
 	generated  generated // zero if the trouble is a listed one
 	wasUntidy  bool      // a past has left a reason for a warning, which the trouble may hide from the judge
 	damages    []damage
-	unnamed    []failure // that no verdict has named yet
-	examined   []string  // the nodes on which status was compared with health
+	examined   []string // the nodes on which status was compared with health
 	lastStatus operator.Call
 
 	printing sync.Mutex

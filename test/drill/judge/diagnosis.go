@@ -20,7 +20,11 @@ const (
 	Certificates Area = "a certificate"
 	Settings     Area = "the settings"
 	APIServer    Area = "the API server"
+	// NewMember is no cause. A member that is joining has no data yet, so it is true to say that.
+	NewMember Area = "a new member"
 )
+
+var hasNoData = regexp.MustCompile(`has no data\b`)
 
 // claims are the words that blame an area.
 var claims = []struct {
@@ -32,6 +36,7 @@ var claims = []struct {
 	{Disk, regexp.MustCompile(`disk.* (is full|is read-only|hangs|is slow)`)},
 	{Data, regexp.MustCompile(`(data|log).* is (gone|damaged|missing|older|a copy)|without its write-ahead log|` +
 		`(other|different) data|objects are not in it|etcd is empty`)},
+	{Data, hasNoData},
 	{Certificates, regexp.MustCompile(`the (certificate|CA) /\S+ (is not|expired|can't)|another CA`)},
 }
 
@@ -60,13 +65,14 @@ func (c Command) summary() string {
 
 func (c Command) fix() string { return strings.TrimPrefix(fixLine.FindString(c.Verdict()), "Fix: ") }
 
-// CheckBlame has one half of the rule [TrueCause]: a verdict blames only the areas that are broken. What follows
+// CheckBlame has the rule [TrueCause]: a verdict blames only the areas that are broken. What follows
 // "either" is a list of possible causes, and blames none.
 func CheckBlame(c Command, broken []Area) error {
 	for line := range strings.Lines(advises.Split(c.Verdict(), 2)[0]) {
 		stated, _, _ := strings.Cut(line, "either ")
 		for _, claim := range claims {
-			if claim.words.MatchString(stated) && !slices.Contains(broken, claim.area) {
+			isTrue := slices.Contains(broken, claim.area) || claim.words == hasNoData && slices.Contains(broken, NewMember)
+			if claim.words.MatchString(stated) && !isTrue {
 				return Broken(TrueCause, "%s blames %s: %s", c.Name(), claim.area, strings.TrimSpace(line))
 			}
 		}

@@ -13,6 +13,10 @@ func TestDiagnosis(t *testing.T) {
 	}{
 		"the true cause":   {CheckBlame(said(0, "down: x\n  * the disk of /d is full\nFix: open the firewall"), []Area{Disk}), false},
 		"another cause":    {CheckBlame(said(0, "down: x\n  * etcd's data in /d is gone"), []Area{Certificates}), true},
+		"lost data":        {CheckBlame(said(0, "down: etcd has no data in /d"), []Area{Data}), false},
+		"data that exists": {CheckBlame(said(0, "down: etcd has no data in /d"), []Area{Network}), true},
+		"no data yet":      {CheckBlame(said(0, "down: etcd has no data in /d"), []Area{Network, NewMember}), false},
+		"no damage yet":    {CheckBlame(said(0, "down: the data in /d is damaged"), []Area{Network, NewMember}), true},
 		"possible causes":  {CheckBlame(said(0, "down: either the disk hangs, or the network"), []Area{Disk}), false},
 		"an accepted fix":  {CheckOffer(said(0, "plan")), false},
 		"a refused fix":    {CheckOffer(said(1, "refused: no quorum")), true},

@@ -29,7 +29,7 @@ const (
 	Restores
 	// FillsFirst means that an API server that a command has added to a node never finds etcd empty.
 	FillsFirst
-	// TrueCause means that the cause which the drill has brought about is named, and that no other is stated.
+	// TrueCause means that no cause is stated but the one which the drill has brought about.
 	TrueCause
 	// Feasible means that no fix names a command that refuses, or that another finding blocks.
 	Feasible

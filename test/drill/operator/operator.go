@@ -65,8 +65,6 @@ type Operator struct {
 	Files             string // the tar file with a node's files, or ""
 	Scratch           string // a folder that doesn't exist yet
 
-	Scripts int // how many it has run
-
 	commands int
 	deeds    int             // that have changed something
 	tried    map[string]bool // commands, each with the state in which it ran
@@ -229,7 +227,6 @@ func (o *Operator) do(ctx context.Context, deed Deed) error {
 }
 
 func (o *Operator) shell(ctx context.Context, nodes []string, script string) error {
-	o.Scripts++
 	for _, node := range nodes {
 		if output, exit := o.Site.Shell(ctx, cmp.Or(node, o.Home), script); exit != 0 {
 			return &deadEnd{cause: fmt.Sprintf("fails (%.100s)", strings.TrimSpace(output))}
