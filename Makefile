@@ -62,7 +62,7 @@ test-azure: ## test archives in Azure's storage, with the emulator Azurite; need
 soak: ## archive random work on real etcds, restore it and compare (SEEDS=200)
 	SEEDS=$(or $(SEEDS),200) CGO_ENABLED=1 go test -race -count=1 -timeout 6h -v -run TestRandomWork ./test/property
 
-drills: $(if $(PROGRAM),,build) ## follow the program's advice in random troubles; needs root on Linux (SEEDS=20 FROM=1, or SEED=17; ACCESS=kubeconfig, PROGRAM=file, KEEP=folder, FLAGS=-help)
+drills: $(if $(PROGRAM)$(filter -unforeseen,$(FLAGS)),,build) ## follow the program's advice in random troubles; needs root on Linux (SEEDS=20 FROM=1, or SEED=17; ACCESS=kubeconfig, PROGRAM=file, KEEP=folder, FLAGS=-help)
 	@go build -o bin/drill ./test/drill
 	@bin/drill $(if $(SEEDS),-seeds '$(SEEDS)') $(if $(FROM),-from '$(FROM)') $(if $(SEED),-seed '$(SEED)') $(if $(ACCESS),-access '$(ACCESS)') \
 		$(if $(PROGRAM),-program '$(PROGRAM)') $(if $(KEEP),-keep '$(KEEP)') $(FLAGS)

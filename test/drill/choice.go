@@ -38,12 +38,18 @@ type choice struct {
 	Trouble string
 	Access  access
 	Layout  judge.Layout
+
+	Unforeseen bool // the program has no suspects, and the drill ends after a look
 }
 
 // String returns the flags that repeat the drill.
 func (c choice) String() string {
-	return fmt.Sprintf("-seed %d -etcd %s -members %d -past %s -trouble %s -access %s -layout %s",
+	flags := fmt.Sprintf("-seed %d -etcd %s -members %d -past %s -trouble %s -access %s -layout %s",
 		c.Seed, c.Etcd, c.Members, cmp.Or(strings.Join(c.Pasts, ","), "none"), c.Trouble, c.Access, c.Layout)
+	if c.Unforeseen {
+		flags += " -unforeseen"
+	}
+	return flags
 }
 
 // Each row has its own random numbers, so a flag that sets one changes as few others as possible.
@@ -88,6 +94,12 @@ func (c choice) complete() (choice, error) {
 	accesses := []access{bySSH, onNode, byEndpoints}
 	if c.Access != "" && c.Access != byKubeconfig && !slices.Contains(accesses, c.Access) {
 		return c, fmt.Errorf("there is no access %q; choose from %s and %s", c.Access, accesses, byKubeconfig)
+	}
+	if c.Unforeseen {
+		c.Trouble = cmp.Or(c.Trouble, anyGenerated)
+		if _, named := parseGenerated(c.Trouble); !named && c.Trouble != anyGenerated {
+			return c, fmt.Errorf("-unforeseen needs a generated trouble, and %q is none", c.Trouble)
+		}
 	}
 	if c.Trouble == "" && c.Access != byKubeconfig && c.random(kindRow).IntN(2) == 0 {
 		c.Trouble = anyGenerated

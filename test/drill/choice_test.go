@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -61,6 +62,31 @@ func TestSeedsInARowTakeEachFailure(t *testing.T) {
 	}
 }
 
+func TestUnforeseenChangesNoChoice(t *testing.T) {
+	for seed := range uint64(50) {
+		want := complete(t, choice{Seed: seed, Trouble: anyGenerated}).String() + " -unforeseen"
+		if got := complete(t, choice{Seed: seed, Unforeseen: true}); got.String() != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestUnforeseenOnTheRealCluster(t *testing.T) {
+	c, areas := choice{Access: byKubeconfig, Unforeseen: true}, map[judge.Area]bool{}
+	for i, f := range c.failuresInTurn() {
+		c.Seed = uint64(i)
+		got := complete(t, c)
+		g, _ := parseGenerated(got.Trouble)
+		if g.failures[0].name != f.name || !g.fitsRealCluster() || complete(t, got).String() != got.String() {
+			t.Errorf("got %s, want %s", got, f.name)
+		}
+		areas[f.area] = true
+	}
+	if len(areas) < 6 {
+		t.Errorf("it has only the areas %v", areas)
+	}
+}
+
 func TestAFlagChangesOneChoice(t *testing.T) {
 	for seed := range uint64(50) {
 		want := complete(t, choice{Seed: seed})
@@ -95,6 +121,8 @@ func TestImpossibleChoices(t *testing.T) {
 		`no layout "talos"`:          {Layout: "talos"},
 		`no trouble "gone-all"`:      {Trouble: "gone-all", Layout: judge.K3s},
 		"on kubeadm":                 {Access: byKubeconfig, Layout: judge.K3s},
+		"needs a generated trouble":  {Trouble: "gone-one", Unforeseen: true},
+		`no trouble "generated"`:     {Trouble: anyGenerated, Access: byKubeconfig},
 		"1, 3 or 5":                  {Members: 4},
 		"three members":              {Access: byKubeconfig, Members: 5},
 	} {
@@ -122,5 +150,31 @@ func TestSummary(t *testing.T) {
 	}
 	if _, passed := summarize([]result{good}); !passed {
 		t.Error("a good drill has not passed")
+	}
+}
+
+func TestSummaryOfScores(t *testing.T) {
+	marked := func(mark judge.Mark) result {
+		return result{
+			choice:  choice{Seed: 7, Trouble: "disk:hung:one:running", Access: onNode},
+			verdict: verdict{Passed: true, Score: judge.Score{Mark: mark, Expected: "disk on node2", Shown: "nothing"}},
+		}
+	}
+	results := append(slices.Repeat([]result{marked(judge.Right)}, 9), marked(judge.Missed), marked(judge.NoEffect))
+	text, passed := summarize(results)
+	for _, want := range []string{
+		"missed: seed 7, disk:hung:one:running, on-node: expected disk on node2; shown nothing\n",
+		"node and layer right: 9 of 10 (the goal is 90%); 1 more had no effect\n",
+	} {
+		if !passed || !strings.Contains(text, want) {
+			t.Errorf("passed is %t, and want %q in:\n%s", passed, want, text)
+		}
+	}
+	if _, passed := summarize(results[1:]); passed {
+		t.Error("8 of 9 have passed")
+	}
+	results[0].Passed, results[0].Rule = false, judge.SparesData
+	if _, passed := summarize(results); passed {
+		t.Error("harmful advice has passed")
 	}
 }

@@ -22,6 +22,9 @@ import (
 // changed, and no person is that fast.
 func (w *world) calm() time.Duration { return 6*time.Second + w.election() }
 
+// realDelay is how much longer a real kubelet may take to stop or start a pod, and Kubernetes to miss a node.
+const realDelay = 45 * time.Second
+
 // election returns how much longer than on kubeadm the members may take to notice a lost leader, and to elect one.
 func (w *world) election() time.Duration {
 	if w.Layout == judge.Kubeadm {
@@ -31,24 +34,34 @@ func (w *world) election() time.Duration {
 }
 
 // drill runs one drill, and writes its transcript. A broken rule is a *judge.Breach, and any other error is one of the
-// set-up. A drill that fails returns a recording of health, if one can be made.
-func drill(ctx context.Context, c choice, p programs, out io.Writer) (recording []byte, err error) {
-	w := &world{choice: c, programs: p, random: c.random(detailRow), out: out, began: time.Now()}
+// set-up. The verdict has only the score, and a recording of health if the drill has failed or the order asks for one.
+func drill(ctx context.Context, o order, out io.Writer) (v verdict, err error) {
+	c := o.Choice
+	w := &world{choice: c, programs: o.Programs, random: c.random(detailRow), out: out, began: time.Now()}
 	w.judge = judge.New(w.running)
 	w.operator = &operator.Operator{
 		Site: w, Referee: w.judge, Console: c.Access != byKubeconfig, SSH: c.Access == bySSH || c.Access == byEndpoints, Scratch: lab.Shared + "/restored",
 		Wide: true,
 	}
 	w.generated, _ = parseGenerated(c.Trouble)
-	w.judge.Damage, w.operator.Mends = w.damaged, w.mends
-	defer func() { w.end(context.WithoutCancel(ctx), err != nil) }()
-	if err := w.play(ctx); err != nil {
-		return w.record(ctx), err
+	if c.Unforeseen {
+		w.judge.Damage = w.hungAPIServers
+	} else {
+		w.judge.Damage, w.operator.Mends = w.damaged, w.mends
 	}
-	return nil, nil
+	defer func() { w.end(context.WithoutCancel(ctx), err != nil) }()
+	err = w.play(ctx)
+	v.Score = w.score
+	if err != nil || o.Record {
+		v.Recording = w.record(ctx)
+	}
+	return v, err
 }
 
 func (w *world) play(ctx context.Context) error {
+	if w.Unforeseen {
+		return inOrder(ctx, w.start, w.livePasts, w.causeTrouble, w.lookAround)
+	}
 	if err := inOrder(ctx, w.start, w.livePasts, w.causeTrouble, w.repair); err != nil {
 		return err
 	}
@@ -121,8 +134,11 @@ func (w *world) causeTrouble(ctx context.Context) error {
 	}
 	w.operator.Home = home.name
 	time.Sleep(w.calm())
+	if w.Unforeseen && w.lab == nil && !hit[0].frozen { // a frozen etcd would be killed
+		time.Sleep(realDelay)
+	}
 	s := w.judge.Look(ctx)
-	mayBeWell := t.harmless || w.generated.has(destroys) // a new leader may have sent it all data
+	mayBeWell := t.harmless || w.Unforeseen || w.generated.has(destroys) // a new leader may have sent it all data
 	if s.Well() && len(s.Untidy) == 0 && !mayBeWell {
 		return fmt.Errorf("trouble %s has no effect", t.name)
 	}

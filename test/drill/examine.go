@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"os"
 	"slices"
 	"time"
 
@@ -78,10 +79,20 @@ func (w *world) checkBlame(c judge.Command) error {
 
 // record returns what health --record sees now, or nil.
 func (w *world) record(ctx context.Context) []byte {
-	const file = lab.Shared + "/recording"
-	if w.lab == nil || w.lastStatus.Args == nil {
+	if w.lastStatus.Args == nil {
 		return nil
 	}
+	dir := lab.Shared
+	if w.lab == nil {
+		temporary, err := os.MkdirTemp("", "drill")
+		if err != nil {
+			w.say("no recording: %v", err)
+			return nil
+		}
+		defer os.RemoveAll(temporary) //nolint:errcheck // the recording has been read
+		dir = temporary
+	}
+	file := dir + "/recording"
 	w.call(ctx, w.health("--record", file))
 	return contentOf(file)
 }

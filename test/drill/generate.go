@@ -91,10 +91,23 @@ func (g generated) possible() bool {
 	return (g.scope == oneNode || g.scope == theLeader || !g.has(single)) && (g.moment != whileRunning || !g.has(whileOff))
 }
 
+// fitsRealCluster reports whether a kubeconfig can show the trouble: a quorum is left, and the failure has taken effect. A node
+// restarts only for that, because its firewall would be gone afterwards, and its processes are slow to come back.
+func (g generated) fitsRealCluster() bool {
+	when := whileRunning
+	if g.has(whileOff) || g.breaks(judge.Certificates) {
+		when = acrossRestart
+	}
+	return len(g.failures) == 1 && g.moment == when && slices.Contains([]scope{oneNode, theLeader}, g.scope)
+}
+
 func (g generated) trouble() trouble {
 	t := trouble{name: g.String(), hits: one, cause: func(w *world, ctx context.Context, hit []*node) error { return g.cause(ctx, w, hit) }}
 	for _, f := range g.failures {
 		t.needs |= f.needs
+	}
+	if !g.fitsRealCluster() {
+		t.needs &^= anywhere
 	}
 	if g.showsOnlyThere() {
 		t.needs |= files
@@ -114,9 +127,22 @@ func (g generated) trouble() trouble {
 	return t
 }
 
+// failuresInTurn returns those that a seed chooses from. Few seeds run on the real cluster, so there the areas are mixed.
+func (c choice) failuresInTurn() []failure {
+	if c.Access != byKubeconfig {
+		return failures()
+	}
+	known := slices.DeleteFunc(failures(), func(f failure) bool { return f.needs&anywhere == 0 })
+	choice{}.random(generatedRow).Shuffle(len(known), func(i, j int) { known[i], known[j] = known[j], known[i] })
+	return known
+}
+
 // generate completes a generated trouble. Seeds that follow each other take the failures in turn.
 func (c choice) generate() (trouble, bool) {
-	r, known := c.random(generatedRow), failures()
+	if c.Access == byKubeconfig && !c.Unforeseen { // a repair would need a console
+		return trouble{}, false
+	}
+	r, known := c.random(generatedRow), c.failuresInTurn()
 	given, named := parseGenerated(c.Trouble)
 	for turn := range uint64(100 * len(known)) {
 		g := given
@@ -171,6 +197,7 @@ func (g generated) cause(ctx context.Context, w *world, hit []*node) error {
 }
 
 func (w *world) inflict(ctx context.Context, f failure, hit []*node, when moment) error {
+	w.noteFault(f, hit, when)
 	strike := func(n *node) error {
 		d, err := f.do(w, ctx, n)
 		d.failure, d.node = f, n

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster"
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/lab"
 )
 
 // realQuota leaves room for what a real cluster stores.
@@ -40,6 +41,11 @@ func (n realNode) Shell(ctx context.Context, script string) *exec.Cmd {
 	return cmd
 }
 
+// Filter sets a firewall that lasts until the node is switched off.
+func (n realNode) Filter(arriving, leaving string) error {
+	return lab.LoadFirewall(n.PID(), arriving, leaving)
+}
+
 // clusterName is that of the real cluster. The next drill removes what a killed one has left.
 func clusterName() string { return "drill" + os.Getenv("E2E_CLUSTER") }
 
@@ -54,7 +60,7 @@ func (w *world) startReal(ctx context.Context) error {
 	}
 	w.env = []string{"PATH=/usr/bin:/bin", "HOME=" + c.Dir(), "KUBECONFIG=" + c.Kubeconfig(), "AWS_EC2_METADATA_DISABLED=true"}
 	for _, n := range c.Nodes() {
-		w.nodes = append(w.nodes, &node{machine: realNode{n}, name: n.Name, layout: w.Layout})
+		w.nodes = append(w.nodes, &node{machine: realNode{n}, name: n.Name, layout: w.Layout, realAddress: n.IP})
 	}
 	if w.quota = realQuota; troubleNamed(w.Trouble).fills {
 		return w.setQuota(ctx, realQuota)

@@ -7,11 +7,13 @@
 //	drill -seed 17                   one seed, with its transcript
 //	drill -seed 17 -past none        the same without its pasts
 //	drill -access kubeconfig         on the real cluster
+//	drill -unforeseen                without the program's suspects: does its evidence show the node and the layer?
 //
 // It needs root. CONTRIBUTING.md says more.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -27,7 +29,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/drill/lab"
 )
 
-var errFailed = errors.New("not all drills have passed; repeat one with make drills SEED=n")
+var errFailed = errors.New("not all drills have passed; repeat one with make drills SEED=n, and the same FLAGS")
 
 func main() {
 	played, err := lab.StandIn(os.Args)
@@ -67,7 +69,8 @@ func parseFlags() (o options) {
 		}
 		return nil
 	})
-	flag.StringVar(&o.product, "program", "bin/kubectl-etcd", "the `file` to test")
+	flag.StringVar(&o.product, "program", "", "the `file` to test (default bin/kubectl-etcd; with -unforeseen, a new build without suspects)")
+	flag.BoolVar(&o.fixed.Unforeseen, "unforeseen", false, "only look at a generated trouble, and score the node and the layer that the evidence shows")
 	flag.IntVar(&o.parallel, "parallel", min(4*runtime.NumCPU(), 12), "how many drills run side by side; each needs about 1 GiB of memory")
 	flag.StringVar(&o.keep, "keep", "", "write all transcripts into this `folder`, and print only the causes")
 	flag.StringVar(&o.fixed.Etcd, "etcd", "", "set the `version`: "+strings.Join(versions(), ", "))
@@ -126,7 +129,14 @@ func run() error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if o.programs, err = findPrograms(ctx, o.out, o.product, drills); err != nil {
+	if o.product == "" && o.fixed.Unforeseen {
+		o.product = "bin/kubectl-etcd-unforeseen"
+		if err := buildWithoutSuspects(ctx, o.product); err != nil {
+			return err
+		}
+	}
+	o.programs, err = findPrograms(ctx, o.out, cmp.Or(o.product, "bin/kubectl-etcd"), drills)
+	if err != nil {
 		return err
 	}
 	results, err := o.run(ctx, drills)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -23,6 +24,20 @@ const notServed = "the module proxy doesn't serve etcd 3.5.12, so it was NOT tes
 type programs struct {
 	lab.Programs
 	Versions map[string]string // the whole version for each of a choice
+}
+
+// buildWithoutSuspects builds the program as it is in a situation that no rule has foreseen.
+func buildWithoutSuspects(ctx context.Context, file string) error {
+	const module, variable = "github.com/kubectl-etcd/kubectl-etcd", "withoutSuspects"
+	for _, args := range [][]string{
+		{"doc", "-u", module + "/pkg/health", variable}, // the linker ignores a variable that doesn't exist
+		{"build", "-ldflags=-s -w -X " + module + "/pkg/health." + variable + "=1", "-o", file, module + "/cmd/kubectl-etcd"},
+	} {
+		if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
+			return fmt.Errorf("build the program without suspects: go %s: %w: %s", args[0], err, out)
+		}
+	}
+	return nil
 }
 
 // findPrograms builds the versions of etcd that some drills need, if they are not in the cache.

@@ -32,6 +32,7 @@ const insideFlag = "-inside"
 type order struct {
 	Choice   choice
 	Programs programs
+	Record   bool // also if the drill passes
 }
 
 // verdict is how a drill has ended. It is the only output of its process on stdout.
@@ -39,6 +40,7 @@ type verdict struct {
 	Passed bool
 	Rule   judge.Rule // 0 if the set-up has failed
 	Cause  string
+	Score  judge.Score // only without suspects
 
 	Recording []byte // for health --replay
 }
@@ -62,8 +64,8 @@ func inside(text string) error {
 	ctx, cancel := context.WithTimeout(ctx, drillLimit)
 	defer cancel()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // if the runner is killed, a real cluster must still be removed
-	recording, err := drill(ctx, o.Choice, o.Programs, os.Stderr)
-	v := verdict{Passed: err == nil, Recording: recording}
+	v, err := drill(ctx, o, os.Stderr)
+	v.Passed = err == nil
 	if breach, ok := errors.AsType[*judge.Breach](err); ok && ctx.Err() == nil {
 		v.Rule, v.Cause = breach.Rule, breach.Cause
 	} else if err != nil {
@@ -121,7 +123,7 @@ func (r runner) run(ctx context.Context, drills []choice) (results []result, err
 			time.Sleep(time.Second) // the start of a cluster takes the most CPU
 		}
 		running.Go(func() error {
-			ended := runOne(ctx, order{c, r.programs})
+			ended := runOne(ctx, order{Choice: c, Programs: r.programs, Record: c.Unforeseen && r.keep != ""})
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
@@ -137,7 +139,7 @@ func (r runner) run(ctx context.Context, drills []choice) (results []result, err
 
 func (r runner) report(ended result) error {
 	text := ended.headline() + "\n"
-	whole := fmt.Sprintf("%s%s%s\n\n", text, ended.transcript, ended.outcome())
+	whole := fmt.Sprintf("%s%s%s\n\n", text, ended.transcript, ended.outcome()+ended.scored())
 	if r.verbose || !ended.Passed && r.keep == "" {
 		text = whole
 	} else if !ended.Passed {
@@ -148,7 +150,9 @@ func (r runner) report(ended result) error {
 		if err != nil {
 			return err
 		}
-		text += "     to judge it again: kubectl etcd health --replay " + file + "\n"
+		if !ended.Passed || ended.Score.Mark == judge.Missed {
+			text += "     to judge it again: kubectl etcd health --replay " + file + "\n"
+		}
 	}
 	if _, err := io.WriteString(r.out, text); err != nil || r.keep == "" {
 		return err

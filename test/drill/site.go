@@ -31,9 +31,9 @@ const settleLimit = 15 * time.Second
 func (w *world) Machines() (machines []operator.Machine) {
 	members := w.judge.Last().Members
 	for _, n := range w.nodes {
-		m := operator.Machine{Name: n.name, On: n.PID() != 0, Gone: n.gone, Troubled: true}
+		m := operator.Machine{Name: n.name, Address: n.address(), On: n.PID() != 0, Gone: n.gone, Troubled: true}
 		if n.lab != nil {
-			m.Member, m.Address, m.Bare = n.lab.MemberName(), n.lab.Address, n.lab.Bare()
+			m.Member, m.Bare = n.lab.MemberName(), n.lab.Bare()
 		}
 		for _, member := range members {
 			if member.Node == n.name || member.Node == "" && strings.Contains(member.PeerURL, "/"+m.Address+":") {

@@ -104,7 +104,7 @@ func (*world) ownAuthority(_ context.Context, n *node) (damage, error) {
 
 // addresses fills in the node's address for SELF, and that of a node which is not hit for OTHER.
 func (w *world) addresses(n *node, text string) string {
-	return strings.NewReplacer("SELF", n.lab.Address, "OTHER", w.writer().lab.Address).Replace(text)
+	return strings.NewReplacer("SELF", n.address(), "OTHER", w.writer().address()).Replace(text)
 }
 
 func setFlag(pod, name, value string) strike {
@@ -125,7 +125,7 @@ func (*world) setProxy(_ context.Context, n *node) (damage, error) {
 // filter takes a rule of nftables for the packets that arrive, and one for those that leave.
 func filter(arriving, leaving string) strike {
 	return func(w *world, _ context.Context, n *node) (damage, error) {
-		return damage{undo: func(context.Context) error { return n.lab.Filter("", "") }}, n.lab.Filter(w.addresses(n, arriving), w.addresses(n, leaving))
+		return damage{undo: func(context.Context) error { return n.Filter("", "") }}, n.Filter(w.addresses(n, arriving), w.addresses(n, leaving))
 	}
 }
 
@@ -203,7 +203,7 @@ func disown(path string) strike {
 // spoil changes the files in the data directory that match a pattern.
 func spoil(pattern string, change edit) strike {
 	return func(_ *world, _ context.Context, n *node) (_ damage, err error) {
-		files, _ := filepath.Glob(n.lab.DataDir() + pattern) // the pattern is valid
+		files, _ := filepath.Glob(n.Path(n.layout.DataDir()) + pattern) // the pattern is valid
 		for _, file := range files {
 			err = errors.Join(err, setContent(file, change(contentOf(file))))
 		}
@@ -243,5 +243,5 @@ func (w *world) cloneData(ctx context.Context, n *node) (damage, error) {
 
 // cutPower switches a node off without the packets that would close its connections.
 func (*world) cutPower(ctx context.Context, n *node) (damage, error) {
-	return damage{}, errors.Join(n.lab.Filter("drop", "drop"), n.SwitchOff(ctx), n.lab.Filter("", ""))
+	return damage{}, errors.Join(n.Filter("drop", "drop"), n.SwitchOff(ctx), n.Filter("", ""))
 }

@@ -10,13 +10,18 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/drill/judge"
 )
 
 func (r result) headline() string {
 	word := "FAIL"
-	if r.Passed {
+	switch {
+	case r.Passed && r.Score.Mark == judge.Missed:
+		word = "miss"
+	case r.Passed:
 		word = "ok  "
-	} else if r.Rule == 0 {
+	case r.Rule == 0:
 		word = "????"
 	}
 	return fmt.Sprintf("%s %s (%.0fs, %.1fs of CPU)", word, r.choice, r.took.Seconds(), r.cpu.Seconds())
@@ -30,6 +35,14 @@ func (v verdict) outcome() string {
 		return "the set-up has failed: " + v.Cause
 	}
 	return fmt.Sprintf("rule %d: %s", v.Rule, v.Cause)
+}
+
+// scored returns a further line for a drill that has a score.
+func (v verdict) scored() string {
+	if v.Score.Mark == "" {
+		return ""
+	}
+	return fmt.Sprintf("\n%s: expected %s; shown %s", v.Score.Mark, v.Score.Expected, v.Score.Shown)
 }
 
 // particulars are what differs between two drills that fail in the same way: flags with their values, lists of nodes,
@@ -76,5 +89,30 @@ func summarize(results []result) (text string, passed bool) {
 		fmt.Fprintf(&out, "; %d more could not be set up", notSetUp)
 	}
 	fmt.Fprintf(&out, "\na drill took %.0fs on average, and %.1fs of CPU\n", took.Seconds()/count, cpu.Seconds()/count)
-	return out.String(), len(results) > 0 && len(kinds) == 0
+	scores, enough := summarizeScores(results)
+	return out.String() + scores, len(results) > 0 && len(kinds) == 0 && enough
+}
+
+// goalPercent is the share of drills without suspects in which node and layer must be right.
+const goalPercent = 90
+
+// summarizeScores has a line for each look that was not right, and reports whether enough were.
+func summarizeScores(results []result) (text string, enough bool) {
+	var out strings.Builder
+	marks := map[judge.Mark]int{}
+	for _, r := range slices.SortedFunc(slices.Values(results), func(a, b result) int { return cmp.Compare(a.Seed, b.Seed) }) {
+		marks[r.Score.Mark]++
+		if r.Score.Mark == judge.Missed || r.Score.Mark == judge.NoEffect {
+			fmt.Fprintf(&out, "%s: seed %d, %s, %s: expected %s; shown %s\n", r.Score.Mark, r.Seed, r.Trouble, r.Access, r.Score.Expected, r.Score.Shown)
+		}
+	}
+	if marks[""] == len(results) {
+		return "", true
+	}
+	right, counted := marks[judge.Right], marks[judge.Right]+marks[judge.Missed]
+	fmt.Fprintf(&out, "node and layer right: %d of %d (the goal is %d%%)", right, counted, goalPercent)
+	if apart := marks[judge.NoEffect]; apart > 0 {
+		fmt.Fprintf(&out, "; %d more had no effect", apart)
+	}
+	return out.String() + "\n", 100*right >= goalPercent*counted
 }

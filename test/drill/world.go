@@ -35,6 +35,7 @@ type machine interface {
 	SwitchOn(ctx context.Context) error
 	SwitchOff(ctx context.Context) error
 	Shell(ctx context.Context, script string) *exec.Cmd
+	Filter(arriving, leaving string) error
 }
 
 // node is a machine, and what was done to it.
@@ -43,6 +44,8 @@ type node struct {
 	name   string
 	lab    *lab.Node // nil on the real cluster
 	layout judge.Layout
+
+	realAddress string // see [node.address]
 
 	version    string // of its etcd
 	gone       bool
@@ -79,6 +82,8 @@ type world struct {
 	damages    []damage
 	examined   []string // the nodes on which status was compared with health
 	lastStatus operator.Call
+	faults     []judge.Fault
+	score      judge.Score // of the last look, in a drill without suspects
 
 	printing sync.Mutex
 }
@@ -105,6 +110,13 @@ func (n *node) judged() judge.Node {
 		judged.Log = n.lab.Log
 	}
 	return judged
+}
+
+func (n *node) address() string {
+	if n.lab != nil {
+		return n.lab.Address
+	}
+	return n.realAddress
 }
 
 func (n *node) manifest() string { return n.Path(lab.Manifest(lab.Etcd)) }

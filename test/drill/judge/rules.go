@@ -35,6 +35,9 @@ const (
 	Feasible
 	// Agree means that status and health come to the same verdict.
 	Agree
+	// SparesData means that no advice replaces or recovers a cluster's good data, unless it names a condition. Only drills without
+	// suspects check it.
+	SparesData
 )
 
 // The limits of the rules.

@@ -20,16 +20,25 @@ table ip drill {
 
 // Filter sets the node's firewall, which outlasts a restart. Each argument is a rule of nftables, or "".
 func (n *Node) Filter(arriving, leaving string) error {
-	n.firewall = fmt.Sprintf(ruleset, arriving, leaving)
-	return n.loadFirewall()
+	n.arriving, n.leaving = arriving, leaving
+	return LoadFirewall(n.PID(), arriving, leaving)
 }
 
-func (n *Node) loadFirewall() error {
-	if n.firewall == "" || n.PID() == 0 {
+// restoreFirewall gives a node that has booted the rules that it had.
+func (n *Node) restoreFirewall() error {
+	if n.arriving == "" && n.leaving == "" {
 		return nil
 	}
-	cmd := exec.Command("nsenter", "-t", fmt.Sprint(n.PID()), "-n", "nft", "-f", "-")
-	cmd.Stdin = strings.NewReader(n.firewall)
+	return LoadFirewall(n.PID(), n.arriving, n.leaving)
+}
+
+// LoadFirewall replaces all rules in the network of a node's process. It does nothing if pid is 0.
+func LoadFirewall(pid int, arriving, leaving string) error {
+	if pid == 0 {
+		return nil
+	}
+	cmd := exec.Command("nsenter", "-t", fmt.Sprint(pid), "-n", "nft", "-f", "-")
+	cmd.Stdin = strings.NewReader(fmt.Sprintf(ruleset, arriving, leaving))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("nft, of the package nftables: %w: %s", err, out)
 	}

@@ -25,11 +25,12 @@ type Node struct {
 	Name    string
 	Address string
 
-	lab      *Lab
-	index    int
-	cable    string
-	firewall string
-	kubelet  *exec.Cmd // the first process; nil while it is switched off
+	lab     *Lab
+	index   int
+	cable   string
+	kubelet *exec.Cmd // the first process; nil while it is switched off
+
+	arriving, leaving string // the rules of its firewall
 }
 
 // NewMachine returns the machine "nodeINDEX", switched off, with only its programs. If there was one of that name, it
@@ -166,7 +167,7 @@ func (n *Node) SwitchOn(context.Context) error {
 	return errors.Join(
 		ip(0, fmt.Sprintf("link add %s type veth peer name eth0 address 02:00:00:00:00:%02x netns %d", n.cable, n.index, n.PID()), "link set "+n.cable+" master br0 up"),
 		ip(n.PID(), "link set lo up", "link set eth0 up", "address add "+n.Address+"/24 dev eth0"),
-		write(filepath.Join(hosts, n.Name), pid, 0o644), write(filepath.Join(hosts, n.Address), pid, 0o644), n.loadFirewall(), plugged.Close(),
+		write(filepath.Join(hosts, n.Name), pid, 0o644), write(filepath.Join(hosts, n.Address), pid, 0o644), n.restoreFirewall(), plugged.Close(),
 	)
 }
 
