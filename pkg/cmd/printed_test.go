@@ -149,7 +149,7 @@ func TestPlainWords(t *testing.T) {
 
 func overviewOf(members ...etcd.Member) (overview etcd.Overview) {
 	quorum := true
-	overview.Verdict.HasQuorum = &quorum
+	overview.Tally.HasQuorum = &quorum
 	for i := range members {
 		overview.Members = append(overview.Members, etcd.MemberView{Member: &members[i]})
 	}

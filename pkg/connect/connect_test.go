@@ -29,7 +29,7 @@ func TestOpenEndpoints(t *testing.T) {
 	}
 	defer c.Close()
 	overview, err := c.Observe(t.Context(), options.Timeout)
-	if err != nil || overview.Verdict.Healthy != 2 || c.Transport != connect.Direct || len(c.Members) != 3 {
+	if opened := c.Transport == connect.Direct && len(c.Members) == 3; err != nil || overview.Tally.Healthy != 2 || !opened {
 		t.Errorf("%+v, %v", overview, err)
 	}
 	if reader := c.Reader(t.Context(), options.Timeout); reader == nil {

@@ -38,7 +38,7 @@ func openDisk(t *testing.T, servers *etcdtest.Cluster, client Files, files map[s
 }
 
 // answering returns the name of each member, and why it has no status.
-func answering(t *testing.T, c *Cluster) (string, etcd.Verdict) {
+func answering(t *testing.T, c *Cluster) (string, etcd.Overview) {
 	overview := etcd.Observe(t.Context(), c.Sources(), time.Minute)
 	var rows []string
 	for _, m := range overview.Members {
@@ -46,7 +46,7 @@ func answering(t *testing.T, c *Cluster) (string, etcd.Verdict) {
 			rows[len(rows)-1] += ": " + m.Error
 		}
 	}
-	return strings.Join(rows, ", "), overview.Verdict
+	return strings.Join(rows, ", "), overview
 }
 
 func TestOnNodeWithoutPods(t *testing.T) {
@@ -117,8 +117,8 @@ func TestMembersThatServeOnlyTheirMachine(t *testing.T) {
 		"var/lib/k0s/etcd/x": "",
 		"etc/k0s/k0s.yaml":   fmt.Sprintf("spec: {storage: {etcd: {extraArgs: {name: a, listen-client-urls: %q}}}}", first[0].String()),
 	})
-	got, verdict := answering(t, c)
-	if got != "a, b: it serves only its own machine" || strings.Contains(verdict.Fix.String(), "--all-members") {
-		t.Errorf("%s; fix: %s", got, verdict.Fix)
+	got, overview := answering(t, c)
+	if got != "a, b: it serves only its own machine" || !errors.Is(overview.Members[1].Err, deadline.ErrOwnMachine) {
+		t.Errorf("%s; rows: %+v", got, overview.Members)
 	}
 }

@@ -66,7 +66,7 @@ func TestThroughPods(t *testing.T) {
 				t.Fatal(err)
 			}
 			overview, err := c.Observe(t.Context(), o.Timeout)
-			if err != nil || overview.Verdict.Level != etcd.LevelOK {
+			if err != nil || !overview.Tally.QuorumWorks() || overview.Tally.Healthy != len(overview.Members) {
 				t.Fatalf("%+v, %v", overview, err)
 			}
 			if m := overview.Members[0]; c.Transport != PortForward || m.Pod != "etcd-node0" || m.Node != "node0" || !m.Leads() {

@@ -204,17 +204,3 @@ func (s Source) status(ctx context.Context) (*Status, error) {
 	}
 	return &status, nil
 }
-
-// judgeAgreement adds a problem for members whose revisions don't fit together.
-func (j *judgement) judgeAgreement(members []MemberView) {
-	for _, m := range members {
-		switch m.Agreement {
-		case Agrees:
-		case Disputed:
-			j.add(AtRisk, LevelCritical, m.Repair(), "the members have different data, and no majority agrees")
-			return
-		case Outvoted:
-			j.add(AtRisk, LevelCritical, m.Repair(), "%s has other data than the majority: revision %d at raft index %d", m.Name, m.Status.Revision, m.Status.RaftApplied)
-		}
-	}
-}

@@ -26,9 +26,6 @@ func TestOneRevisionTooManyIsSeen(t *testing.T) {
 			t.Errorf("%s is %q, and %s differs", m.Name, m.Agreement, odd.Name)
 		}
 	}
-	if overview.Verdict.Level != etcd.LevelCritical {
-		t.Errorf("verdict %+v", overview.Verdict)
-	}
 }
 
 // writtenTo is a member that applies some writes before each answer.

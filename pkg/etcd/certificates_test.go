@@ -28,9 +28,6 @@ func TestClientSeesCertificates(t *testing.T) {
 	if len(got) != 2 || got[0] != want[0] || got[1] != want[1] {
 		t.Errorf("certificates %v, want %v", got, want)
 	}
-	if overview.Verdict.Level != etcd.LevelCritical {
-		t.Errorf("verdict %+v", overview.Verdict)
-	}
 }
 
 func TestPlainClientHasNoCertificates(t *testing.T) {

@@ -1,20 +1,9 @@
 package etcd
 
 import (
-	"cmp"
 	"crypto/x509"
 	"fmt"
-	"slices"
 	"time"
-
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-)
-
-// A certificate that expires within these periods causes a warning or a critical problem (H45 in
-// docs/checks.md).
-const (
-	expiryWarning  = 30 * 24 * time.Hour
-	expiryCritical = 7 * 24 * time.Hour
 )
 
 // Certificate is one of the two certificates of a connection to a member.
@@ -57,8 +46,9 @@ func certificatesOf(reader Reader) []Certificate {
 	return nil
 }
 
-// expiry describes when the certificate expires, and how urgent that is.
-func (c Certificate) expiry(now time.Time) (level Level, text string) {
+// Expiry returns how urgent the end of the certificate is, and a sentence on it. That omits the member for a client
+// certificate, because it is usually the same for all members.
+func (c Certificate) Expiry(member string, now time.Time) (level Level, text string) {
 	left := c.NotAfter.Sub(now)
 	text = fmt.Sprintf("in %s, at %s", Count(int(left.Hours()/24), "day"), c.NotAfter.Format(time.RFC3339))
 	if left < 24*time.Hour {
@@ -67,10 +57,15 @@ func (c Certificate) expiry(now time.Time) (level Level, text string) {
 	if left <= 0 {
 		text = "at " + c.NotAfter.Format(time.RFC3339)
 	}
+	if c.Side == ServerSide {
+		text = fmt.Sprintf("the certificate of %s (%s) ends %s", member, c.Subject, text)
+	} else {
+		text = fmt.Sprintf("the client certificate %s ends %s", c.Subject, text)
+	}
 	switch {
-	case left < expiryCritical:
+	case left < ExpiryCritical:
 		return LevelCritical, text
-	case left < expiryWarning:
+	case left < ExpiryWarning:
 		return LevelWarning, text
 	}
 	return LevelOK, text
@@ -80,50 +75,9 @@ func (c Certificate) expiry(now time.Time) (level Level, text string) {
 func Expiring(member string, certificates []Certificate, now time.Time) []string {
 	var texts []string
 	for _, c := range certificates {
-		if level, _ := c.expiry(now); level != LevelOK {
-			texts = append(texts, c.warning(member, now))
+		if level, text := c.Expiry(member, now); level != LevelOK {
+			texts = append(texts, text)
 		}
 	}
 	return texts
-}
-
-// warning returns a sentence on when the certificate expires. It omits the member for a client certificate,
-// because that is usually the same for all members.
-func (c Certificate) warning(member string, now time.Time) string {
-	_, when := c.expiry(now)
-	if c.Side == ServerSide {
-		return fmt.Sprintf("the certificate of %s (%s) ends %s", member, c.Subject, when)
-	}
-	return fmt.Sprintf("the client certificate %s ends %s", c.Subject, when)
-}
-
-// judgeCertificates adds a problem for each certificate that expires soon. It begins with the one that
-// expires first, and omits duplicates.
-func (j *judgement) judgeCertificates(members []MemberView, now time.Time) {
-	type held struct {
-		Certificate
-		by string
-	}
-	var all []held
-	for _, m := range members {
-		for _, c := range m.Certificates {
-			all = append(all, held{c, m.Name})
-		}
-	}
-	slices.SortStableFunc(all, func(a, b held) int {
-		return cmp.Or(a.NotAfter.Compare(b.NotAfter), cmp.Compare(a.by, b.by))
-	})
-	said := map[string]bool{}
-	for _, c := range all {
-		level, _ := c.expiry(now)
-		text := c.warning(c.by, now)
-		if said[text] {
-			continue
-		}
-		said[text] = true
-		if level != LevelOK {
-			j.add(AtRisk, level, command.Textf("renew it; on a kubeadm node: kubeadm certs renew all"), "%s", text)
-			j.about(TopicCertificate)
-		}
-	}
 }

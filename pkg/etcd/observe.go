@@ -44,7 +44,7 @@ type reading struct {
 	quota   int64 // from its metrics; 0 if they were not read
 
 	lateAlarms bool // the request for the alarms has timed out
-	write      writeFate
+	write      WriteResult
 
 	agreement Agreement
 }
@@ -111,10 +111,18 @@ func (r *reading) readRest(ctx context.Context) {
 	asked.Wait()
 }
 
-// failed reports whether linearizable reads through this member fail. A timeout doesn't count, because
+// readResult says what became of the linearizable read of a member that has answered. A timeout is no failure, because
 // the read may only have been slow.
-func (r *reading) failed() bool {
-	return r.status != nil && (r.status.Leader == 0 || r.health != nil && !errors.Is(r.health, context.DeadlineExceeded) && !r.untried())
+func (r *reading) readResult() ReadResult {
+	switch {
+	case r.passed:
+		return ReadPassed
+	case r.untried():
+		return ReadUntried
+	case r.status.Leader == 0, r.health != nil && !errors.Is(r.health, context.DeadlineExceeded):
+		return ReadFailed
+	}
+	return ReadUndecided
 }
 
 // untried reports whether etcdctl could not be run for the linearizable read.
@@ -140,7 +148,7 @@ func compose(readings []reading, at time.Time) Overview {
 	views := make([]MemberView, len(rows))
 	for i, row := range rows {
 		views[i] = row.view(alarms, highest)
-		if row.reading == nil && !views[i].unstarted() && readings[0].source.Given {
+		if row.reading == nil && !views[i].Unstarted() && readings[0].source.Given {
 			views[i].NotAsked, views[i].Error = true, "not among the endpoints"
 			if deadline.Confined(*row.member, list, func(m Member) []string { return m.ClientURLs }) {
 				views[i].Err, views[i].Error = deadline.ErrOwnMachine, deadline.ErrOwnMachine.Error()
@@ -150,9 +158,7 @@ func compose(readings []reading, at time.Time) Overview {
 	markLateWrites(views)
 	unclaimed := unclaimedAlarms(alarms, views)
 	slices.SortStableFunc(views, func(a, b MemberView) int { return cmp.Compare(a.Name, b.Name) })
-	overview := Overview{At: at, Members: views, Alarms: unclaimed, Disagree: disagree}
-	overview.Verdict = judge(overview)
-	return overview
+	return Overview{At: at, Members: views, Alarms: unclaimed, Disagree: disagree, Tally: TallyOf(views)}
 }
 
 // row has a reading, a member of the list, or both.
@@ -181,15 +187,14 @@ func (r row) view(alarms map[ID][]string, highest map[ID]uint64) MemberView {
 	v.Alarms = v.alarmsIn(alarms)
 	v.Error, v.Err = describe(r.reading), r.reading.err
 	if errors.Is(v.Err, context.DeadlineExceeded) && deadline.DialCause(v.Err) == "" {
-		v.waited = r.reading.timeout
+		v.Waited = r.reading.timeout
 	}
 	if v.Status != nil {
 		lag := highest[v.Status.ClusterID] - min(v.Status.RaftIndex, highest[v.Status.ClusterID])
 		v.Lag = &lag
-		v.passed, v.failed, v.untried = r.reading.passed, r.reading.failed(), r.reading.untried()
-		v.write = r.reading.write
-		v.Healthy = r.reading.health == nil && v.Member != nil && !v.unstarted() &&
-			v.Status.Leader != 0 && !v.has("CORRUPT")
+		v.Read, v.Write = r.reading.readResult(), r.reading.write
+		started, serves := v.Member != nil && !v.Unstarted(), r.reading.health == nil && v.Status.Leader != 0
+		v.Healthy = started && serves && !v.has("CORRUPT")
 	}
 	return v
 }

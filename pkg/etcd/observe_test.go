@@ -66,9 +66,8 @@ func TestObserveCluster(t *testing.T) {
 				t.Errorf("row %s leads: %t", row.Name, row.Leads())
 			}
 		}
-		want := "3 of 3 members, leader " + leader.Name + "; 1 more can fail"
-		if v := overview.Verdict; v.Level != etcd.LevelOK || v.Summary != want || len(v.Reasons) != 0 {
-			t.Errorf("verdict %+v", v)
+		if v := overview.Tally; v.Voters != 3 || v.Healthy != 3 || !v.QuorumWorks() {
+			t.Errorf("tally %+v", v)
 		}
 	})
 
@@ -92,9 +91,9 @@ func TestObserveCluster(t *testing.T) {
 		if row := rowOf(t, overview, "nocert"); row.Error != "no client certificate was found" {
 			t.Errorf("row without a way in %+v", row)
 		}
-		v := overview.Verdict
-		if v.Level != etcd.LevelWarning || v.Voters != 3 || v.Healthy != 2 || v.Quorum != 2 || v.CanLose == nil || *v.CanLose != 0 {
-			t.Errorf("verdict %+v", v)
+		v := overview.Tally
+		if !cmp.Equal(v, etcd.Tally{Voters: 3, Healthy: 2, Quorum: 2, Answering: 2, CanLose: new(0), HasQuorum: new(true)}) {
+			t.Errorf("tally %+v", v)
 		}
 	})
 }
@@ -123,9 +122,9 @@ func TestObserveWithoutQuorum(t *testing.T) {
 	if row := rowOf(t, overview, "a"); row.Healthy || row.Error != "knows no leader" {
 		t.Errorf("the last member's row %+v", row)
 	}
-	v := overview.Verdict
-	if v.Level != etcd.LevelCritical || v.CanLose != nil || v.State != etcd.Down || v.Summary != "quorum lost, 1 of 3 members left; nothing can be changed" {
-		t.Errorf("verdict %+v", v)
+	v := overview.Tally
+	if !cmp.Equal(v, etcd.Tally{Voters: 3, Quorum: 2, Answering: 1, HasQuorum: new(false)}) {
+		t.Errorf("tally %+v", v)
 	}
 }
 
@@ -152,9 +151,9 @@ func TestObserveLearnerAndAlarm(t *testing.T) {
 	if row := rowOf(t, overview, "a"); !row.Healthy || row.Quota != 1<<20 {
 		t.Errorf("voter's row %+v", row)
 	}
-	v := overview.Verdict
-	if v.Level != etcd.LevelCritical || v.Voters != 1 || v.Healthy != 1 {
-		t.Errorf("verdict %+v", v)
+	v := overview.Tally
+	if v.Voters != 1 || v.Healthy != 1 {
+		t.Errorf("tally %+v", v)
 	}
 	for _, alarm := range raised {
 		name := cluster.Members[0].Name
@@ -163,9 +162,6 @@ func TestObserveLearnerAndAlarm(t *testing.T) {
 		}
 		if row := rowOf(t, overview, name); !slices.Equal(row.Alarms, []string{"NOSPACE"}) {
 			t.Errorf("row %+v, want an alarm", row)
-		}
-		if v.State != etcd.ReadOnly || !strings.Contains(v.Summary, name) {
-			t.Errorf("verdict %+v", v)
 		}
 	}
 }
@@ -183,18 +179,15 @@ func TestObserveAlarmsWithoutAMember(t *testing.T) {
 	if diff := cmp.Diff(want, overview.Alarms); diff != "" {
 		t.Errorf("alarms (-want +got):\n%s", diff)
 	}
-	if v := overview.Verdict; v.State != etcd.AtRisk || !strings.Contains(v.Summary, "alarm CORRUPT: the whole cluster") || len(v.Reasons) != 1 {
-		t.Errorf("verdict %+v", v)
-	}
 }
 
 // A member with a CORRUPT alarm is not healthy, but takes part in the quorum.
 func TestObserveCorruptMemberHasQuorum(t *testing.T) {
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	cluster.RaiseAlarm(cluster.Members[0].ID(), pb.AlarmType_CORRUPT)
-	v := etcd.Observe(t.Context(), cluster.Sources(), deadline).Verdict
-	if v.Level != etcd.LevelCritical || v.Healthy != 0 || v.HasQuorum == nil || !*v.HasQuorum {
-		t.Errorf("verdict %+v", v)
+	v := etcd.Observe(t.Context(), cluster.Sources(), deadline).Tally
+	if v.Healthy != 0 || !v.QuorumWorks() {
+		t.Errorf("tally %+v", v)
 	}
 }
 
@@ -208,9 +201,9 @@ func TestObserveLateReads(t *testing.T) {
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	sources := cluster.Sources()
 	sources[0].Reader = late{cluster.Open(0)}
-	v := etcd.Observe(t.Context(), sources, deadline).Verdict
-	if v.Level != etcd.LevelCritical || v.HasQuorum != nil || v.State != etcd.Unknown || v.Summary != "members answer, but reads do not come back in time" {
-		t.Errorf("verdict %+v", v)
+	v := etcd.Observe(t.Context(), sources, deadline).Tally
+	if v.HasQuorum != nil || v.Answering != 1 {
+		t.Errorf("tally %+v", v)
 	}
 }
 

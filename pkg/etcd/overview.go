@@ -26,7 +26,7 @@ type Source struct {
 	Others func(context.Context) []Source
 }
 
-// Overview is the state of all members of a cluster.
+// Overview is what all members of a cluster have answered. Package health judges it.
 type Overview struct {
 	At      time.Time    `json:"at"`
 	Members []MemberView `json:"members"`
@@ -34,8 +34,8 @@ type Overview struct {
 	// 0) and of removed members.
 	Alarms []Alarm `json:"alarms,omitempty"`
 	// Disagree is true if members have different member lists or cluster IDs.
-	Disagree bool    `json:"disagree,omitempty"`
-	Verdict  Verdict `json:"verdict"`
+	Disagree bool  `json:"disagree,omitempty"`
+	Tally    Tally `json:"-"`
 }
 
 // MemberView is a member of the list with the source that was asked, or only one of them.
@@ -68,14 +68,23 @@ type MemberView struct {
 	Source string `json:"-"`
 	// Proxy means that the source is a gRPC proxy.
 	Proxy bool `json:"-"`
-	// Whether a linearizable read through the member succeeded or failed. Both are false if
-	// none was tried or it timed out, which says nothing about etcd.
-	passed, failed bool
-	untried        bool // etcdctl could not be run for that read
-	write          writeFate
-
-	waited time.Duration // how long its status was waited for, if that time ran out
+	// Read and Write say what became of a linearizable read and of a write through the member.
+	Read  ReadResult  `json:"-"`
+	Write WriteResult `json:"-"`
+	// Waited is how long its status was waited for, if that time ran out.
+	Waited time.Duration `json:"-"`
 }
+
+// ReadResult is what became of a linearizable read.
+type ReadResult string
+
+// The results of a read.
+const (
+	ReadUndecided ReadResult = "" // none was tried or it timed out, which says nothing about etcd
+	ReadPassed    ReadResult = "passed"
+	ReadFailed    ReadResult = "failed"
+	ReadUntried   ReadResult = "untried" // etcdctl could not be run for it
+)
 
 // Leads reports whether the member says that it is the leader.
 func (v MemberView) Leads() bool {
@@ -105,11 +114,13 @@ func (v MemberView) Argument() string {
 	return v.Member.ID.String()
 }
 
-func (v MemberView) learner() bool {
+// IsLearner reports whether the member list or the member itself says that it has no vote.
+func (v MemberView) IsLearner() bool {
 	return (v.Member != nil && v.Member.Learner) || (v.Status != nil && v.Status.Learner)
 }
 
-func (v MemberView) unstarted() bool { return v.Member != nil && v.Member.Name == "" }
+// Unstarted reports whether the member was added, and has never run.
+func (v MemberView) Unstarted() bool { return v.Member != nil && v.Member.Name == "" }
 
 // alarmsIn returns the member's alarms. If its ID is unknown, it returns none, because 0 means the cluster.
 func (v MemberView) alarmsIn(alarms map[ID][]string) []string {
@@ -120,49 +131,3 @@ func (v MemberView) alarmsIn(alarms map[ID][]string) []string {
 }
 
 func (v MemberView) has(alarm string) bool { return slices.Contains(v.Alarms, alarm) }
-
-// Level says how serious a verdict is.
-type Level string
-
-// The levels, from good to bad.
-const (
-	LevelOK       Level = "ok"
-	LevelWarning  Level = "warning"
-	LevelCritical Level = "critical"
-)
-
-// State is a verdict in one or two words. It describes what users of the cluster notice.
-type State string
-
-// The states, the worst first.
-const (
-	Down      State = "down"      // nothing can be written
-	Unknown   State = "unknown"   // no member answers in time
-	AtRisk    State = "at risk"   // data may be lost, or etcd may stop
-	ReadOnly  State = "read-only" // etcd refuses writes because of an alarm
-	Degraded  State = "degraded"  // a member is missing
-	Attention State = "attention" // everything works, but something should be changed
-	Healthy   State = "healthy"
-)
-
-// Verdict says what state the cluster is in, and what to do.
-type Verdict struct {
-	Level   Level        `json:"level"`
-	State   State        `json:"state"`
-	Summary string       `json:"summary"`           // for example "3 of 3 members, leader a; 1 more can fail"
-	Fix     command.Text `json:"fix,omitzero"`      // empty if there is nothing to fix
-	Reasons []string     `json:"reasons,omitempty"` // other problems
-	Voters  int          `json:"voters"`
-	Healthy int          `json:"healthy"`
-	Quorum  int          `json:"quorum"`
-	// CanLose is how many more voters can fail before writes stop. It is nil, and missing in the
-	// JSON, if the quorum is lost or unknown.
-	CanLose *int `json:"canLose,omitempty"`
-	// HasQuorum says whether a linearizable read succeeded. It is nil if that is unknown: if no
-	// voter could be reached, or if only our own timeouts speak against a quorum.
-	HasQuorum *bool `json:"hasQuorum,omitempty"`
-	// Alternatives are what to try, in this order, if Fix is not possible or doesn't help.
-	Alternatives []command.Text `json:"alternatives,omitempty"`
-	// Topic is what Summary is about.
-	Topic Topic `json:"-"`
-}

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/url"
@@ -41,14 +42,8 @@ func (c Check) remedyAt(site advice.Site) command.Text {
 	return c.action.Text(site)
 }
 
-// observed returns what the rules of status judge. Without an Observation of any member, it is made from the facts.
-func (f *Facts) observed() *Observation {
-	if f.Observation != nil && len(f.Observation.Members) > 0 {
-		return f.Observation
-	}
-	through := f.throughKubernetes()
-	return &Observation{Overview: f.Overview, System: f.System, Kubernetes: through, Kubeadm: through && f.Kubernetes.Serves == mainEtcd}
-}
+// observed returns what the rules of status judge. It is empty if the facts have no Observation.
+func (f *Facts) observed() *Observation { return cmp.Or(f.Observation, &Observation{}) }
 
 func (c Check) run(facts *Facts, limits Limits) Result {
 	o := outcome{level: Unmeasured, site: siteOf(facts.observed())}
@@ -94,7 +89,7 @@ func (o *outcome) critical(format string, args ...any) { o.say(Critical, format,
 // except for those with level OK.
 func (o *outcome) say(level Level, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	o.leads = o.summary == "" || level.rank() > o.level.rank()
+	o.leads = o.summary == "" || level.Rank() > o.level.Rank()
 	switch {
 	case o.leads:
 		if o.summary != "" && o.level.AtLeast(Info) {

@@ -32,7 +32,7 @@ func (o *Observation) width() []int {
 	if o.Node != nil && o.Node.LocalCluster.APIServer == nil { // the checks of stored objects need its flags
 		apiServers = 0
 	}
-	return []int{o.Verdict.Healthy, len(answering), len(o.Members), apiServers}
+	return []int{o.Tally.Healthy, len(answering), len(o.Members), apiServers}
 }
 
 // On says on which nodes a text was found, which may call each "this node".

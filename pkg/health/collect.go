@@ -76,7 +76,7 @@ func Collect(ctx context.Context, s Sources) *Facts {
 			return etcd.Observe(ctx, overviewSources(s.Members), s.Timeout)
 		}
 	}
-	asked.Go(func() { facts.Overview = s.Overview(ctx) })
+	asked.Go(func() { facts.Observation = &Observation{Overview: s.Overview(ctx)} })
 	asked.Go(func() { facts.Archive = s.Archive(ctx) })
 	if s.HandMade != nil {
 		asked.Go(func() { facts.HandMade = s.HandMade(ctx) })
@@ -89,7 +89,7 @@ func Collect(ctx context.Context, s Sources) *Facts {
 	}
 	asked.Wait()
 	s.measureAgain(ctx, began, members, facts)
-	facts.Members = arrange(facts.Overview, s.Members, members)
+	facts.Members = arrange(facts.Observation.Overview, s.Members, members)
 	if s.Deep {
 		hashAll(ctx, s, facts)
 	}

@@ -17,6 +17,7 @@ var systems = []distro.ID{distro.RKE2, distro.K3s, distro.Kubespray, distro.Exte
 // become turns the facts of kubeadm into those of a distribution.
 func become(f *Facts, id distro.ID) {
 	f.System, f.HandMade = distro.System{ID: id}, Known[[]HandEdits](nil)
+	observeAccess(f)
 	for i := range f.Members {
 		m := &f.Members[i]
 		if f.System.Podless() && m.Pod != nil {
@@ -69,6 +70,7 @@ func TestFixesSpellSettingsAsTheirFileDoes(t *testing.T) {
 		facts := healthy(1)
 		allWith("client-cert-auth=false", "trusted-ca-file=/ca.crt")(facts)
 		facts.System = system
+		observeAccess(facts)
 		if got := Judge(facts, []Check{checkOf(t, "H46")}, DefaultLimits()).Results[0].Remedy.String(); !strings.Contains(got, want) {
 			t.Errorf("the fix lacks %q: %s", want, got)
 		}

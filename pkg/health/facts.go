@@ -16,9 +16,7 @@ import (
 type Facts struct {
 	At     time.Time
 	Sample time.Duration // between the two measurements of the metrics; 0 if there was only one
-	// Overview is the same as in kubectl etcd status.
-	Overview etcd.Overview
-	// Members has a member for each row of Overview, in the same order.
+	// Members has a member for each row of Observation, in the same order.
 	Members []Member
 	// Kubernetes is nil if etcd was reached without it.
 	Kubernetes *Kubernetes
@@ -34,7 +32,7 @@ type Facts struct {
 	Snapshots Fact[source.NativeSet]
 	// System is the distribution whose files and commands the fixes name. If it is zero, they name kubeadm's.
 	System distro.System
-	// Observation is what kubectl etcd status judges. The checks defer to what is found there. It may be nil.
+	// Observation is what kubectl etcd status judges. The checks defer to what is found there.
 	Observation *Observation
 }
 

@@ -15,25 +15,17 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// Level is the result of a check.
-type Level string
+// Level is the result of a check. Rules and the faults of a node have the same levels.
+type Level = etcd.Level
 
-// The levels, from good to bad. Unmeasured is not one of them, because it says nothing about etcd.
+// The levels, by the short names that the tables of checks use.
 const (
-	OK         Level = "ok"
-	Info       Level = "info"
-	Warning    Level = "warning"
-	Critical   Level = "critical"
-	Unmeasured Level = "not measured"
+	OK         = etcd.LevelOK
+	Info       = etcd.LevelInfo
+	Warning    = etcd.LevelWarning
+	Critical   = etcd.LevelCritical
+	Unmeasured = etcd.LevelUnmeasured
 )
-
-// rank returns a number for sorting. The worst level has the highest.
-func (l Level) rank() int {
-	return slices.Index([]Level{Unmeasured, OK, Info, Warning, Critical}, l)
-}
-
-// AtLeast reports whether l is as bad as other, or worse.
-func (l Level) AtLeast(other Level) bool { return l.rank() >= other.rank() }
 
 // Category is the topic of a check.
 type Category string
@@ -94,15 +86,14 @@ type Report struct {
 // rules raise the report's level only for an etcd that doesn't answer.
 func Judge(facts *Facts, checks []Check, limits Limits) Report {
 	report := Report{At: facts.At, Sample: facts.Sample, Level: Unmeasured, Counts: map[Level]int{}, NotApplicable: map[string]string{}}
-	var judged []RuleCheck
+	var judged []rule
 	for _, check := range checks {
 		if why := facts.inapplicable(check); why != "" {
 			report.NotApplicable[check.ID] = why
 			continue
 		}
 		result := check.run(facts, limits)
-		level := cmp.Or(map[Level]etcd.Level{Warning: etcd.LevelWarning, Critical: etcd.LevelCritical}[result.Level], etcd.LevelOK)
-		judged = append(judged, RuleCheck{ID: RuleID(check.ID), Level: level, Text: result.Summary, Fix: result.Remedy, Deep: facts.Deep})
+		judged = append(judged, result.rule(facts.Deep))
 		report.Results = append(report.Results, result)
 		report.Counts[result.Level]++
 		if result.Level.AtLeast(report.Level) {
@@ -110,18 +101,18 @@ func Judge(facts *Facts, checks []Check, limits Limits) Report {
 		}
 	}
 	slices.SortStableFunc(report.Results, func(a, b Result) int {
-		return cmp.Or(b.Level.rank()-a.Level.rank(), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(b.Level.Rank()-a.Level.Rank(), cmp.Compare(a.ID, b.ID))
 	})
-	all := Evaluate(facts.observed(), judged...)
+	all := evaluateWith(facts.observed(), judged...)
 	for i, result := range report.Results {
-		found := all.Of(RuleID(result.ID))
+		found := all.of(RuleID(result.ID))
 		report.Results[i].Remedy, report.Results[i].Evidence = found.Fix, append(result.Evidence, found.Causes...)
 	}
 	first := all[0]
 	report.State, report.Summary, report.Fix, report.Alternatives = first.State, first.Text, first.Fix, first.Alternatives
-	counts := len(checks) == len(Checks()) || facts.Overview.Verdict.HasQuorum == nil
-	if counts && report.Level != Unmeasured && Level(first.Level).AtLeast(report.Level) {
-		report.Level = Level(first.Level)
+	counts := len(checks) == len(Checks()) || facts.observed().Tally.HasQuorum == nil
+	if counts && report.Level != Unmeasured && first.Level.AtLeast(report.Level) {
+		report.Level = first.Level
 	}
 	return report
 }

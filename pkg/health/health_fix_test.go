@@ -20,7 +20,7 @@ func TestFixIsNotHealthAgain(t *testing.T) {
 		"do this":    {finds("a", Critical, again), finds("b", Warning, command.Textf("do this"))},
 	} {
 		facts := healthy(3)
-		facts.Overview.Verdict.Level, facts.Overview.Verdict.Fix = etcd.LevelCritical, again
+		facts.Observation.Disagree = true
 		if report := Judge(facts, checks, DefaultLimits()); !strings.Contains(report.Fix.String(), want) {
 			t.Errorf("%q, want %q", report.Fix, want)
 		}
@@ -31,7 +31,7 @@ func TestFixIsNotHealthAgain(t *testing.T) {
 func TestNoRemedyIsBlocked(t *testing.T) {
 	t.Parallel()
 	forbidden := regexp.MustCompile(`etcd (member (add|remove|replace)|compact|defrag|tune --apply)|; or\b|\brm .*(\.key|\.pem|/pki|/tls)`)
-	blocking := &Observation{Overview: healthy(3).Overview, Empty: Known(true)}
+	blocking := &Observation{Overview: healthy(3).Observation.Overview, Empty: Known(true)}
 	blocking.Flags = map[string]Fact[map[string]string]{"": Known(map[string]string{"force-new-cluster": "true"})}
 	for _, c := range allCases() {
 		if !c.level.AtLeast(Info) {
@@ -39,16 +39,15 @@ func TestNoRemedyIsBlocked(t *testing.T) {
 		}
 		facts, check := healthy(3), checkOf(t, c.id)
 		c.change(facts)
-		if facts.Observation != nil {
-			blocking.Objects = facts.Observation.Objects
-		}
-		facts.Observation = blocking
 		for _, id := range append([]distro.ID{distro.Kubeadm, distro.Unknown}, systems...) {
 			facts.System.ID, blocking.System.ID, blocking.Kubeadm, blocking.Kubernetes = id, id, id == distro.Kubeadm, facts.throughKubernetes()
-			for _, r := range Judge(facts, []Check{check}, DefaultLimits()).Results {
-				if forbidden.MatchString(r.Remedy.String()) {
-					t.Errorf("%s, %s, %s: %s", id, c.id, c.name, r.Remedy)
-				}
+			observeAccess(facts)
+			if facts.inapplicable(check) != "" {
+				continue
+			}
+			remedy := evaluateWith(blocking, check.run(facts, DefaultLimits()).rule(true)).of(RuleID(c.id)).Fix
+			if forbidden.MatchString(remedy.String()) {
+				t.Errorf("%s, %s, %s: %s", id, c.id, c.name, remedy)
 			}
 		}
 	}
@@ -56,8 +55,7 @@ func TestNoRemedyIsBlocked(t *testing.T) {
 
 func TestTheRulesOfStatusCountForAWholeRun(t *testing.T) {
 	facts := healthy(3)
-	facts.Overview.Verdict.Level = etcd.LevelOK
-	facts.Observation.Overview, facts.Observation.Empty = facts.Overview, Known(true)
+	facts.Observation.Empty = Known(true)
 	for want, checks := range map[Level][]Check{Critical: Checks(), OK: Checks()[:1]} {
 		if report := Judge(facts, checks, DefaultLimits()); report.Level != want || report.State != etcd.AtRisk {
 			t.Errorf("%d checks: %s, %s", len(checks), report.Level, report.State)

@@ -24,7 +24,11 @@ type checkCase struct {
 }
 
 func allCases() []checkCase {
-	return slices.Concat(shapeCases(), raftCases(), spaceCases(), latencyCases(), integrityCases(), wiringCases(), readableCases())
+	all := slices.Concat(shapeCases(), raftCases(), spaceCases(), latencyCases(), integrityCases(), wiringCases(), readableCases())
+	for i, c := range all {
+		all[i].change = both(c.change, observeAccess)
+	}
+	return all
 }
 
 // TestChecks runs the checks on every state in the tables.
@@ -168,9 +172,17 @@ func healthy(n int) *Facts {
 	for i := range list {
 		facts.Members = append(facts.Members, healthyMember(list, i))
 	}
-	facts.Overview = overview(facts.Members)
-	facts.Observation = &Observation{Etcdctl: []string{"etcdctl"}, Objects: Known(etcd.ObjectSurvey{Decoded: 40})}
+	facts.Observation = &Observation{Overview: overview(facts.Members), Etcdctl: []string{"etcdctl"}, Objects: Known(etcd.ObjectSurvey{Decoded: 40})}
+	observeAccess(facts)
 	return facts
+}
+
+// observeAccess gives the observation the access and the distribution that the other facts show.
+func observeAccess(f *Facts) {
+	if o := f.Observation; o != nil {
+		o.System, o.Kubernetes = f.System, f.throughKubernetes()
+		o.Kubeadm = o.Kubernetes && f.Kubernetes.Serves == mainEtcd && !f.System.Known()
+	}
 }
 
 func listedMember(i int) etcd.Member {
@@ -181,7 +193,7 @@ func listedMember(i int) etcd.Member {
 	}
 }
 
-// overview returns an overview with the parts of the verdict that the checks use.
+// overview returns an overview in which the healthy voters decide on the quorum.
 func overview(members []Member) etcd.Overview {
 	o := etcd.Overview{At: noon}
 	healthy := 0
@@ -190,17 +202,20 @@ func overview(members []Member) etcd.Overview {
 		if m.View.Member == nil || m.View.Member.Learner {
 			continue
 		}
-		o.Verdict.Voters++
+		o.Tally.Voters++
+		if m.View.Status != nil {
+			o.Tally.Answering++
+		}
 		if m.View.Healthy {
 			healthy++
 		}
 	}
-	o.Verdict.Healthy, o.Verdict.Quorum = healthy, o.Verdict.Voters/2+1
-	has := healthy >= o.Verdict.Quorum
-	o.Verdict.HasQuorum = &has
+	o.Tally.Healthy, o.Tally.Quorum = healthy, o.Tally.Voters/2+1
+	has := healthy >= o.Tally.Quorum
+	o.Tally.HasQuorum = &has
 	if has {
-		spare := healthy - o.Verdict.Quorum
-		o.Verdict.CanLose = &spare
+		spare := healthy - o.Tally.Quorum
+		o.Tally.CanLose = &spare
 	}
 	return o
 }
@@ -217,7 +232,7 @@ func kill(f *Facts, i int) {
 		Ready: Unknown[map[string]bool](because), Hash: Unknown[etcd.Hash](because),
 		Settings: f.Members[i].Settings, PeerCertificates: Unknown[[]etcd.Certificate](because),
 	}
-	f.Overview = overview(f.Members)
+	f.Observation.Overview = overview(f.Members)
 }
 
 // killAll does that for all members.
@@ -225,7 +240,7 @@ func killAll(f *Facts) {
 	for i := range f.Members {
 		kill(f, i)
 	}
-	f.Overview.Verdict.HasQuorum, f.Overview.Verdict.CanLose = nil, nil
+	f.Observation.Overview.Tally.HasQuorum, f.Observation.Overview.Tally.CanLose = nil, nil
 }
 
 // noListAtAll changes the facts so that no member list could be read.
@@ -234,8 +249,8 @@ func noListAtAll(f *Facts) {
 	for i := range f.Members {
 		f.Members[i].View.Member = nil
 	}
-	f.Overview = overview(f.Members)
-	f.Overview.Verdict.HasQuorum = nil
+	f.Observation.Overview = overview(f.Members)
+	f.Observation.Overview.Tally.HasQuorum = nil
 }
 
 // resize replaces the facts by those of a healthy cluster with n members.

@@ -78,8 +78,8 @@ func integrityChecks() []Check {
 func integrityLimits() []Limit {
 	return []Limit{
 		{"mixed-versions", 24 * 3600, Duration, "H41", Warning, "ours"},
-		{"cert-expiry", 720 * 3600, Duration, "H45", Warning, "ours"},
-		{"cert-expiry-critical", 168 * 3600, Duration, "H45", Critical, "ours"},
+		{"cert-expiry", etcd.ExpiryWarning.Seconds(), Duration, "H45", Warning, "ours"},
+		{"cert-expiry-critical", etcd.ExpiryCritical.Seconds(), Duration, "H45", Critical, "ours"},
 		{"clock-skew", 1, Duration, "H47", Warning, "server/v3 rafthttp (high clock drift)"},
 		{"clock-skew-critical", 5, Duration, "H47", Critical, "ours"},
 	}

@@ -368,5 +368,5 @@ func unlisted(f *Facts) {
 	for i := range f.Members {
 		f.Members[i].View.Member = nil
 	}
-	f.Overview = overview(f.Members)
+	f.Observation.Overview = overview(f.Members)
 }

@@ -24,7 +24,7 @@ import (
 // The header of a recording. The version rises only if an older program would misread it; a new field needs no new version.
 const (
 	kind    = "kubectl-etcd recording"
-	version = 1
+	version = 2
 )
 
 // maxRecordingSize is the size of the largest recording, in bytes.
@@ -121,7 +121,7 @@ func ReadRecording(from io.Reader) (r Recording, skipped string, err error) {
 		return r, "", fmt.Errorf("%w: version %d, and this program reads up to %d", ErrNewerRecording, h.Version, version)
 	}
 	var f file
-	d := decoder{in: json.NewDecoder(bytes.NewReader(text)), room: mostMemory}
+	d := decoder{in: json.NewDecoder(bytes.NewReader(text)), room: mostMemory, version: h.Version}
 	if err := cmp.Or(d.value(reflect.ValueOf(&f).Elem(), 0), f.Recording.check()); err != nil {
 		return r, "", fmt.Errorf("%w: %w", ErrDamagedRecording, err)
 	}
@@ -157,7 +157,7 @@ func (r *Recording) check() error {
 	}
 	failures := []*RecordedFailure{r.Failure}
 	for _, c := range r.Clusters {
-		if c.Facts.Observation == nil || c.Facts.Observation.Verdict.Level == "" {
+		if c.Facts.Observation == nil || c.Facts.Observation.At.IsZero() {
 			return fmt.Errorf("it has no observation of %q", c.Name)
 		}
 		failures = append(failures, c.Refused, c.Obstacle)

@@ -20,6 +20,7 @@ const (
 type decoder struct {
 	in      *json.Decoder
 	room    int    // what is left of mostMemory
+	version int    // of the file
 	skipped string // the first unknown field
 }
 
@@ -119,6 +120,8 @@ func (d *decoder) object(into reflect.Value, depth int) error {
 		name := fmt.Sprintf("%.80s", token)
 		if field, ok := into.Type().FieldByName(name); ok && isRecorded(field) && len(field.Index) == 1 {
 			err = d.value(into.Field(field.Index[0]), depth)
+		} else if read := d.formerField(into, name); read != nil {
+			err = read()
 		} else {
 			d.skipped, err = cmp.Or(d.skipped, name), d.in.Decode(new(json.RawMessage))
 		}

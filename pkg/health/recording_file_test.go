@@ -2,6 +2,7 @@ package health
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/x509"
 	"errors"
@@ -21,7 +22,7 @@ import (
 )
 
 func recordingOf(seen Observation, members ...Member) Recording {
-	seen.Verdict.Level = etcd.LevelOK
+	seen.At = cmp.Or(seen.At, noon)
 	return Recording{Clusters: []RecordedCluster{{Facts: Facts{Observation: &seen, Members: members}}}}
 }
 
@@ -39,8 +40,7 @@ func roundTrip(t testing.TB, r Recording) (text string, read Recording) {
 }
 
 // unrecorded are the fields that no rule and no check reads.
-var unrecorded = strings.Fields(`MemberView.passed MemberView.failed MemberView.untried MemberView.write
-	MemberView.waited Contents.groups NativeSnapshot.object NativeSnapshot.s3
+var unrecorded = strings.Fields(`Contents.groups NativeSnapshot.object NativeSnapshot.s3
 	APIServer.ca APIServer.cert APIServer.key Kubernetes.Again Vars.Argv`)
 
 // fill gives every field below v a value. Each text and each error is text.
@@ -181,7 +181,7 @@ func TestBadFiles(t *testing.T) {
 		want error
 	}{
 		{"", ErrNotRecording}, {"[]", ErrNotRecording}, {`{"kind":"ClusterHealthList"}`, ErrNotRecording}, {"\x00\xff", ErrNotRecording},
-		{strings.Replace(good, `"Version": 1`, `"Version": 2`, 1), ErrNewerRecording},
+		{strings.Replace(good, `"Version": 2`, `"Version": 3`, 1), ErrNewerRecording},
 		{good[:len(good)/2], ErrDamagedRecording}, {good + good, ErrDamagedRecording}, {bomb.String()[:40], ErrDamagedRecording},
 		{begin + "{}}", ErrDamagedRecording}, {begin + "7}", ErrDamagedRecording}, {begin + `{"Failure":{"Message":"a"}}}`, ErrDamagedRecording}, {facts("{}"), ErrDamagedRecording},
 		{strings.Replace(good, `"Facts": {`, `"Facts": {"Members":[{}`+strings.Repeat(",{}", mostMembers)+"],", 1), ErrDamagedRecording},

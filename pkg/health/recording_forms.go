@@ -137,18 +137,10 @@ func textFromPlain(parts []textPart) command.Text {
 			values = append(values, part.Words)
 		}
 		if part.Command != nil {
-			values = append(values, withOverrule(*part.Command))
+			values = append(values, *part.Command)
 		}
 	}
 	return command.Textf(strings.Repeat("%s", len(values)), values...)
-}
-
-// withOverrule corrects the only recorded command that this build would refuse: member replace NAME --force.
-func withOverrule(c command.Command) command.Command {
-	if at := slices.Index(c.Args, "--force"); at >= 0 {
-		c.Args = slices.Replace(c.Args, at, at+1, "--overrule", string(rerun.Running))
-	}
-	return c
 }
 
 // metricLines are in Prometheus' text format.

@@ -14,8 +14,7 @@ import (
 func TestEveryCheckSurvivesARecording(t *testing.T) {
 	t.Parallel()
 	health.EachCase(t, func(name string, check health.Check, facts *health.Facts) {
-		facts.Observation = cmp.Or(facts.Observation, &health.Observation{})
-		facts.Observation.Verdict.Level = etcd.LevelOK
+		facts.Observation = cmp.Or(facts.Observation, &health.Observation{Overview: etcd.Overview{At: facts.At}})
 		text, err := health.MarshalRecording(health.Recording{Clusters: []health.RecordedCluster{{Facts: *facts}}})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)

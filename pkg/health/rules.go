@@ -14,7 +14,8 @@ import (
 // [Evaluate] runs every rule on an observation. status shows the [Findings.Verdict], health adds its checks to
 // the rules, and a command that changes something refuses on those that are [Findings.Blocking].
 //
-// The order of the rules means nothing. A rule names those that it has to wait for.
+// The order of the rules only decides between equally urgent findings [ofAnswers]. Any other rule names those that it has
+// to wait for.
 
 // RuleID names a rule. Users type those of rules that block something, so these never change.
 type RuleID string
@@ -28,12 +29,22 @@ const (
 	unsafeRestart RuleID = "unsafe-restart"
 )
 
+// The rules whose findings others explain.
+const (
+	noQuorum     RuleID = "quorum"
+	alarmCorrupt RuleID = "corrupt"
+	noWrites     RuleID = "writes"
+	noAnswer     RuleID = "silent"
+	quotaNear    RuleID = "quota"
+)
+
 // scope is what a rule looks at. Of two findings that are equally urgent, the one that is nearer to the data comes first.
 type scope int
 
 const (
-	ofData scope = iota
-	ofRaft
+	ofData    scope = iota
+	ofAnswers       // the most urgent of these findings is the lead
+	ofRaft          // the lead with its causes
 	ofNode
 	ofSettings
 	ofKubernetes
@@ -51,6 +62,21 @@ type rule struct {
 
 func allRules() []rule {
 	return []rule{
+		{id: "leaders", scope: ofAnswers, check: facts.severalLeaders},
+		{id: noQuorum, scope: ofAnswers, check: facts.missingQuorum},
+		{id: "even", scope: ofAnswers, check: facts.evenVoters},
+		{id: "lists", scope: ofAnswers, check: facts.memberLists},
+		{id: alarmCorrupt, scope: ofAnswers, check: facts.corruptAlarm},
+		{id: "alarm", scope: ofAnswers, check: facts.otherAlarms},
+		{id: noWrites, scope: ofAnswers, check: facts.unansweredWrites},
+		{id: "revisions", scope: ofAnswers, check: facts.oddRevisions},
+		{id: "member", scope: ofAnswers, check: facts.troubledMembers},
+		{id: "not-asked", scope: ofAnswers, check: facts.unaskedMembers},
+		{id: noAnswer, scope: ofAnswers, check: facts.silentMembers},
+		{id: quotaNear, scope: ofAnswers, check: facts.nearlyFullMembers},
+		{id: "large-quota", scope: ofAnswers, check: facts.largeQuotas},
+		{id: "expiry", scope: ofAnswers, check: facts.endingCertificates},
+
 		{id: split, scope: ofData, blocks: ChangeMembers | Compact, check: facts.separateClusters},
 		{id: empty, scope: ofData, blocks: ChangeMembers | Compact, after: []RuleID{split}, check: facts.emptiness},
 		{id: differentData, scope: ofData, blocks: needSameData, after: []RuleID{split, empty}, check: facts.differentData},
@@ -81,26 +107,44 @@ func Guards(op Operation) (ids []string) {
 }
 
 // facts gives the rules their helpers.
-type facts struct{ *Observation }
+type facts struct {
+	*Observation
+	lead Finding // the most urgent problem in the members' answers, before its cause is known
+}
+
+func factsOf(o *Observation) facts {
+	f := facts{Observation: o}
+	f.lead = f.judgeAnswers()
+	return f
+}
+
+func (f facts) leadIs(id RuleID) bool { return f.lead.rule.id == id }
+
+func (r rule) run(f facts) Findings {
+	all := r.check(f)
+	for i := range all {
+		all[i].rule = r
+	}
+	return all
+}
 
 // Evaluate returns the findings of all rules, beginning with the one to fix first. There is always one for etcd itself.
 // No fix names a command that another finding blocks.
-func Evaluate(o *Observation, checks ...RuleCheck) Findings {
-	var more []rule
-	for _, c := range checks {
-		more = append(more, c.rule())
-	}
+func Evaluate(o *Observation) Findings { return evaluateWith(o) }
+
+// evaluateWith is [Evaluate] with the checks of health as further rules.
+func evaluateWith(o *Observation, checks ...rule) Findings {
 	if len(o.Visits) > 0 {
-		return evaluateVisits(o, more)
+		return evaluateVisits(factsOf(o), checks)
 	}
-	return evaluate(facts{o}, append(allRules(), more...))
+	return evaluate(factsOf(o), append(allRules(), checks...))
 }
 
 func evaluate(f facts, rules []rule) Findings {
 	all := f.find(rules)
 	own, _ := f.own()
-	unlisted := own.Status != nil && own.Member == nil  // it runs, and may count as lost only because the list was not read
-	if f.Verdict.State != etcd.Attention && !unlisted { // a fault that has stopped a member is as serious as the loss of that member
+	unlisted := own.Status != nil && own.Member == nil // it runs, and may count as lost only because the list was not read
+	if f.lead.State != etcd.Attention && !unlisted {   // a fault that has stopped a member is as serious as the loss of that member
 		all = slices.DeleteFunc(slices.Clone(all), func(found Finding) bool { return !found.isCheck() && all.nameAsCause(found.Text) })
 	}
 	return f.reconcile(all)
@@ -110,8 +154,10 @@ func evaluate(f facts, rules []rule) Findings {
 func (f facts) find(rules []rule) (all Findings) {
 	site := siteOf(f.Observation)
 	for _, r := range rules {
-		for _, found := range r.check(f) {
-			found.rule = r
+		if r.scope == ofAnswers {
+			continue
+		}
+		for _, found := range r.run(f) {
 			found.offer(found.action.Ways(site))
 			all = append(all, found)
 		}
@@ -137,7 +183,8 @@ func (f facts) reconcile(all Findings) Findings {
 
 // mustWait reports whether another finding has to be fixed first. Nothing that is only a warning is changed while a voter is missing.
 func (f facts) mustWait(found Finding, all Findings) bool {
-	if found.Level == etcd.LevelWarning && found.rule.scope != ofRaft && f.Verdict.State == etcd.Degraded && f.Verdict.Healthy < f.Verdict.Voters {
+	voterIsMissing := f.lead.State == etcd.Degraded && f.Tally.Healthy < f.Tally.Voters
+	if found.Level == etcd.LevelWarning && found.rule.scope != ofRaft && voterIsMissing {
 		return true
 	}
 	return slices.ContainsFunc(all, func(other Finding) bool {
@@ -145,14 +192,20 @@ func (f facts) mustWait(found Finding, all Findings) bool {
 	})
 }
 
-func byUrgency(a, b Finding) int {
-	levels := []etcd.Level{etcd.LevelCritical, etcd.LevelWarning, etcd.LevelOK}
+func byLevel(a, b Finding) int { return b.Level.Rank() - a.Level.Rank() }
+
+// byState puts a state before those that are usually its consequences.
+func byState(a, b Finding) int {
 	states := []etcd.State{etcd.Down, etcd.Unknown, etcd.AtRisk, etcd.ReadOnly, etcd.Degraded, etcd.Attention, etcd.Healthy}
+	return slices.Index(states, a.State) - slices.Index(states, b.State)
+}
+
+func byUrgency(a, b Finding) int {
 	return cmp.Or(
-		slices.Index(levels, a.Level)-slices.Index(levels, b.Level),
+		byLevel(a, b),
 		parallel.FalseFirst(a.isCheck(), b.isCheck()),
 		parallel.FalseFirst(a.waits, b.waits),
-		slices.Index(states, a.State)-slices.Index(states, b.State),
+		byState(a, b),
 		cmp.Compare(a.rule.scope, b.rule.scope),
 		cmp.Compare(a.rule.id, b.rule.id),
 	)
@@ -167,7 +220,7 @@ func (f facts) own() (etcd.MemberView, bool) {
 	return f.Members[at], true
 }
 
-func (f facts) hasQuorum() bool { return f.Verdict.HasQuorum != nil && *f.Verdict.HasQuorum }
+func (f facts) hasQuorum() bool { return f.Tally.QuorumWorks() }
 
 // nodeOf returns the name of a member's node. kubeadm names a member after it.
 func nodeOf(m etcd.MemberView) string { return cmp.Or(m.Node, m.Name) }

@@ -70,7 +70,8 @@ func (f *facts) at(id distro.ID, access advice.Access) facts {
 	if !o.Kubeadm {
 		o.ControlPlane.Value = nil
 	}
-	return facts{&o}
+	o.Tally = etcd.TallyOf(o.Members)
+	return factsOf(&o)
 }
 
 // guarded has the commands of each operation, as the user reads them.
@@ -81,13 +82,13 @@ var guarded = map[string]Operation{
 
 func TestEveryFixIsOneStepThatNothingBlocks(t *testing.T) {
 	t.Parallel()
-	var checks []RuleCheck
+	var checks []rule
 	for line := range guarded {
-		checks = append(checks, RuleCheck{ID: RuleID(line), Level: etcd.LevelWarning, Fix: command.Textf("%s",
-			command.New(command.Cluster, strings.Fields(line)...))})
+		remedy := command.Textf("%s", command.New(command.Cluster, strings.Fields(line)...))
+		checks = append(checks, Result{ID: line, Level: Warning, Remedy: remedy}.rule(false))
 	}
 	eachObservation(t, func(name string, f facts) {
-		all := Evaluate(f.Observation, checks...)
+		all := evaluateWith(f.Observation, checks...)
 		for _, found := range all {
 			text := fmt.Sprint(found.ways())
 			has := func(words string) bool { return strings.Contains(text, words) }
@@ -117,14 +118,14 @@ func TestHealthHasTheVerdictOfStatusInAnyOrder(t *testing.T) {
 	t.Parallel()
 	eachObservation(t, func(name string, f facts) {
 		status := f.judge()
-		rules := append(allRules(), RuleCheck{ID: quorumMargin, Level: status.Level, Text: "a symptom", Fix: command.Textf("treat it")}.rule())
+		rules := append(allRules(), Result{ID: string(quorumMargin), Level: status.Level, Summary: "a symptom", Remedy: command.Textf("treat it")}.rule(false))
 		slices.Reverse(rules)
 		all := evaluate(f, rules)
-		health, fix := all.Verdict(f.Verdict), allWays(status)
+		health, fix := all.Verdict(f.Tally), allWays(status)
 		if health.Summary != status.Summary || health.State != status.State || allWays(health) != fix && !strings.Contains(fix, "etcd health") {
 			t.Errorf("%s:\n%s\nwant\n%s", name, words(health), words(status))
 		}
-		if got := all.Of(quorumMargin).Fix; (status.State == etcd.Down || status.State == etcd.Degraded) && got.String() != health.Fix.String() {
+		if got := all.of(quorumMargin).Fix; (status.State == etcd.Down || status.State == etcd.Degraded) && got.String() != health.Fix.String() {
 			t.Errorf("%s: the check says %q, and the verdict %q", name, got, health.Fix)
 		}
 		if fitting := f.causes(states()); len(fitting) > 1 {

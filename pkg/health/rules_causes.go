@@ -3,14 +3,13 @@ package health
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
-// cause explains the problem in etcd's own verdict. What it leaves empty stays as it is without it.
+// cause explains the lead finding. What it leaves empty stays as it is without it.
 type cause struct {
 	text     string
 	more     []string // further causes, which its fix doesn't end
@@ -99,19 +98,18 @@ var memberChecks = []string{"H02", "H10", "H12", "H14", "H15", "H17", "H48"}
 // joinChecks notice a new member that doesn't work. Their own fixes add or promote one, which etcd then refuses.
 var joinChecks = []string{"H01", "H03", "H04", "H50"}
 
-// explained returns etcd's own verdict, with its causes and a fix that fits the access.
+// explained returns the lead finding, with its causes and a fix that fits the access.
 func (f facts) explained() []Finding {
-	v := f.Verdict
-	found := Finding{State: v.State, Level: v.Level, Text: v.Summary, action: advice.Worded(v.Fix), also: v.Reasons}
+	found := f.lead
 	if _, apart := f.split(); apart || f.Empty.Value {
 		return []Finding{found}
 	}
 	for _, m := range f.Members {
-		if v.Level == etcd.LevelOK && m.Status != nil && m.Status.Learner {
+		if found.Level == etcd.LevelOK && m.Status != nil && m.Status.Learner {
 			found.Text += "; " + m.Name + " is joining as a learner"
 		}
 	}
-	if refused := those(f.failing(), badCertificate); v.Topic == etcd.TopicSilent && len(refused) > 0 && len(refused) == len(f.failing()) {
+	if refused := those(f.failing(), badCertificate); f.leadIs(noAnswer) && len(refused) > 0 && len(refused) == len(f.failing()) {
 		found.Text = "etcd on " + f.machinesOf(refused) + " can't be asked, because the TLS handshake fails"
 	}
 	if f.quorumIsShaky() {
@@ -120,7 +118,7 @@ func (f facts) explained() []Finding {
 	}
 	causes := f.causes(suspects())
 	if len(causes) > 0 && causes[0].depth < symptom && len(those(f.Members, fails)) == 1 {
-		found.also = slices.DeleteFunc(slices.Clone(found.also), func(reason string) bool { return strings.Contains(reason, "may only be slow") })
+		found.slow = nil
 	}
 	found.diagnosed = slices.ContainsFunc(causes, func(c cause) bool { return !c.fix.IsZero() })
 	if !found.diagnosed {
@@ -135,7 +133,7 @@ func (f facts) explained() []Finding {
 		}
 		found.Text = cmp.Or(c.headline, found.Text)
 	}
-	if slices.ContainsFunc(those(f.Members, fails), func(m etcd.MemberView) bool { return unstarted(m) || m.Member != nil && m.Member.Learner }) {
+	if slices.ContainsFunc(those(f.Members, fails), func(m etcd.MemberView) bool { return m.Unstarted() || m.Member != nil && m.Member.Learner }) {
 		found.explains = slices.Concat(found.explains, joinChecks)
 	}
 	return []Finding{f.pastObstacles(found)}

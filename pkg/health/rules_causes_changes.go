@@ -13,8 +13,6 @@ import (
 
 // These causes are a change of machines or addresses that has stopped halfway.
 
-func unstarted(m etcd.MemberView) bool { return m.Member != nil && m.Member.Name == "" }
-
 // deletedNode fits a silent member without a Node, if all that work have one. With kubeadm, deleting a Node removes no member.
 func (f facts) deletedNode() (cause, bool) {
 	lacksNode := func(m etcd.MemberView) bool {
@@ -27,9 +25,10 @@ func (f facts) deletedNode() (cause, bool) {
 		})
 	}
 	left := those(f.failing(), func(m etcd.MemberView) bool {
-		return m.Member != nil && !m.Member.Learner && !unstarted(m) && lacksNode(m) && !f.runs(m) && !f.notStored(m) && !f.takesPart(m)
+		alive := f.runs(m) || f.notStored(m) || f.takesPart(m)
+		return isStartedVoter(m) && lacksNode(m) && !alive
 	})
-	if len(left) == 0 || len(f.Working()) < f.Verdict.Quorum || slices.ContainsFunc(f.Working(), lacksNode) {
+	if len(left) == 0 || len(f.Working()) < f.Tally.Quorum || slices.ContainsFunc(f.Working(), lacksNode) {
 		return cause{}, false
 	}
 	c := memberCause("Kubernetes has no control plane Node for "+f.machinesOf(left)+", but etcd still counts its vote",
@@ -45,10 +44,11 @@ func noAddress(words string) bool {
 
 // unreachableJoiner fits a new member at whose address no machine answers, if nothing else can be what is wrong.
 func (f facts) unreachableJoiner() (cause, bool) {
-	if alone := f.hasQuorum() && len(f.failing()) == 1 || f.Verdict.State == etcd.Down && len(f.Voters()) == 2; !alone || f.Node == nil {
+	onlyOne, secondVote := f.hasQuorum() && len(f.failing()) == 1, f.lead.State == etcd.Down && len(f.Voters()) == 2
+	if f.Node == nil || !onlyOne && !secondVote {
 		return cause{}, false
 	}
-	for _, m := range those(f.Members, unstarted) {
+	for _, m := range those(f.Members, etcd.MemberView.Unstarted) {
 		if !noAddress(f.Node.Run.ComplaintAbout(m.ID(), f.At)) || m.Member.Learner && !f.hasQuorum() {
 			continue
 		}
@@ -94,7 +94,7 @@ func (f facts) loopbackSponsor() (cause, bool) {
 func (f facts) hiddenFromJoiner() (cause, bool) {
 	own, down := f.ownDown()
 	if !down || f.hasQuorum() || !listedAtLoopback(own) || len(f.Members) != 2 ||
-		!slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return unstarted(m) && !m.Member.Learner && !listedAtLoopback(m) }) {
+		!slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return m.Unstarted() && !m.Member.Learner && !listedAtLoopback(m) }) {
 		return cause{}, false
 	}
 	return memberCause("the new member can't join, because this one is listed at "+own.Member.PeerURLs[0], advice.RecoverOn("this node")), true
@@ -117,11 +117,11 @@ func (f facts) cutOffJoiner() (cause, bool) {
 // neverStarted fits a new member that has ended. One that runs without an error waits for the leader, like any other.
 func (f facts) neverStarted() (cause, bool) {
 	own, down := f.ownDown()
-	if !down || !unstarted(own) {
+	if !down || !own.Unstarted() {
 		return cause{}, false
 	}
 	if f.Node.Log == nil {
-		return memberCause("etcd does not run on this node, and no log shows why", advice.StartHere().Or(advice.Worded(f.Verdict.Fix))), f.Node.Process.PID == 0
+		return memberCause("etcd does not run on this node, and no log shows why", advice.StartHere().Or(f.lead.action)), f.Node.Process.PID == 0
 	}
 	text, fix := "etcd on this node can't join: "+f.Node.Log.Text, advice.CorrectFlag("initial-cluster", "this node")
 	answering := those(f.Members, func(m etcd.MemberView) bool { return m.Status != nil })
@@ -135,7 +135,7 @@ func (f facts) neverStarted() (cause, bool) {
 	case !f.Node.Log.OtherMembers():
 		fix = advice.Correct("this node")
 	}
-	return memberCause(text, fix.Or(advice.Worded(f.Verdict.Fix))), true
+	return memberCause(text, fix.Or(f.lead.action)), true
 }
 
 // movedWithoutList fits if this node's settings have another address than its data, and the peers are not at theirs either.

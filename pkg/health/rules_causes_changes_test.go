@@ -19,7 +19,11 @@ func TestChangeThatHasStoppedHalfway(t *testing.T) {
 		f.Node.Run.Complaints = []nodecheck.Complaint{{Peer: last.ID(), At: f.At, Text: "dial tcp: network is unreachable"}}
 		f.Node.Run.Misnamed = nodecheck.Complaint{At: f.At, Text: "10.1.1.1"}
 	}
-	skips := func(f *facts) { f.Verdict.State, f.Verdict.Topic = etcd.Down, etcd.TopicSkipping }
+	skips := func(f *facts) {
+		for i := range f.Members {
+			f.Members[i].Write = etcd.WriteSkipped
+		}
+	}
 	waits := func(f *facts) { f.Members[0].Member.Name, f.Node.Process.PID = "", 7 }
 	for _, c := range []struct {
 		want, not string
@@ -79,8 +83,8 @@ func TestChangeThatHasStoppedHalfway(t *testing.T) {
 func TestNoSecondLearnerIsAdvised(t *testing.T) {
 	f := world{nodes: []node{{wiped: true}, {}, {}}}.observe(t)
 	f.Members[0].Member.Name, f.Members[0].Member.Learner, f.Node.NoKubelet = "", true, true
-	all := Evaluate(f.Observation, RuleCheck{ID: "H01", Level: etcd.LevelCritical, Text: "2 voters", Fix: command.Textf("add one")})
-	if fix := all.Verdict(f.Verdict).Fix.String(); !strings.Contains(fix, "start kubelet") {
+	all := evaluateWith(f.Observation, Result{ID: "H01", Level: Critical, Summary: "2 voters", Remedy: command.Textf("add one")}.rule(false))
+	if fix := all.Verdict(f.Tally).Fix.String(); !strings.Contains(fix, "start kubelet") {
 		t.Error(fix)
 	}
 }
@@ -104,7 +108,7 @@ func TestLostDataLeadsToAStoppedMemberFirst(t *testing.T) {
 	} {
 		f := world{nodes: c.nodes}.observe(t)
 		if c.learner {
-			f.Members[len(c.nodes)-1].Member.Learner, f.Verdict.Quorum = true, 3
+			f.Members[len(c.nodes)-1].Member.Learner = true
 		}
 		if said := words(f.judge()); !strings.Contains(said, c.want) {
 			t.Errorf("want %q in\n%s", c.want, said)

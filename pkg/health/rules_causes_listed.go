@@ -81,7 +81,7 @@ func (f facts) mistakenIdentity() (cause, bool) {
 func (f facts) outdatedNodes() (c cause, fits bool) {
 	silent := f.silentOthers()
 	former, unknown := those(silent, f.onlyStored), those(silent, f.notStored)
-	if f.Verdict.Topic != etcd.TopicSilent || len(former)+len(unknown) == 0 {
+	if !f.leadIs(noAnswer) || len(former)+len(unknown) == 0 {
 		return c, false
 	}
 	var parts []string

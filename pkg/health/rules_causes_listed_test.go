@@ -10,8 +10,7 @@ import (
 
 func TestTheMemberListIsBelieved(t *testing.T) {
 	unlist := func(f *facts, i int) {
-		f.Members[i].Member, f.Verdict.Voters = nil, f.Verdict.Voters-1
-		f.Verdict.Quorum = f.Verdict.Voters/2 + 1
+		f.Members[i].Member = nil
 		f.stop(i)
 	}
 	unregister := func(f *facts, i int) {
@@ -31,12 +30,11 @@ func TestTheMemberListIsBelieved(t *testing.T) {
 		"a leader without a Node": {func(f *facts) { unlist(f, 2); unregister(f, 0) }, "etcd on node0 works", "restart the kubelet on node0"},
 		"a follower without a Node": {func(f *facts) { unregister(f, 3); f.Links = of("node0", []etcd.ID{4}) },
 			"etcd on node3 works", "restart the kubelet on node3"},
-		"no sign of it":      {func(f *facts) { unregister(f, 3) }, "some are down", ""},
+		"no sign of it":      {func(f *facts) { unregister(f, 3) }, "node3 is down", ""},
 		"and one that fails": {func(f *facts) { unlist(f, 1); f.stop(3) }, "no answer from node3; etcd has no member on node1", ""},
 	} {
 		f := kubeadm(4)
 		c.change(f)
-		f.Verdict.Topic, f.Verdict.Summary = etcd.TopicSilent, "some are down"
 		v := f.judge()
 		if fix := v.Fix.String(); !strings.HasPrefix(v.Summary, c.says) || !strings.HasPrefix(fix, c.fix) || c.fix == "" && !strings.Contains(fix, "node3") {
 			t.Errorf("%s: %s\n%s", name, v.Summary, fix)

@@ -30,16 +30,10 @@ func (f facts) failing() []etcd.MemberView {
 	switch {
 	case down && own.Status == nil && !f.awaitsOthers(own):
 		return []etcd.MemberView{own}
-	case down, f.Verdict.State == etcd.Down, f.Verdict.State == etcd.Unknown, f.Verdict.State == etcd.Degraded:
+	case down, f.lead.State == etcd.Down, f.lead.State == etcd.Unknown, f.lead.State == etcd.Degraded:
 		return those(f.Members, fails)
 	}
 	return nil
-}
-
-// runs reports whether a member's process is seen. An etcd that starts without a quorum listens, but answers no client.
-func (f facts) runs(m etcd.MemberView) bool {
-	ports := f.Ports[m.Source]
-	return m.Status != nil || badCertificate(m) || ports.Client.Reach == PortOpen || ports.Peer.Reach == PortOpen
 }
 
 // linked reports whether from says that it is connected to a peer. If a firewall drops the packets, it may say so for
@@ -55,7 +49,7 @@ func (f facts) linked(from, to etcd.MemberView) bool {
 // reachesPeers reports whether this node can connect to enough peer ports for a quorum.
 func (f facts) reachesPeers() bool {
 	open := those(f.Members, func(m etcd.MemberView) bool { return f.Ports[m.Source].Peer.Reach == PortOpen })
-	return len(open) > 0 && len(open)+1 >= f.Verdict.Quorum
+	return len(open) > 0 && len(open)+1 >= f.Tally.Quorum
 }
 
 // closedPeerPort rests on etcd opening its peer port before its client port (server/v3 embed, StartEtcd).
@@ -112,12 +106,6 @@ func secondAddress(m etcd.MemberView) (other netip.Addr) {
 	return other
 }
 
-// givesNoSign reports whether nothing shows that a member's machine is on.
-func (f facts) givesNoSign(m etcd.MemberView) bool {
-	ports := f.Ports[m.Source]
-	return !f.runs(m) && !f.takesPart(m) && !f.reachedByOthers(m) && ports.Client.Unanswered() && ports.Peer.Unanswered()
-}
-
 func (f facts) unreachable() (cause, bool) {
 	away := those(f.failing(), f.givesNoSign)
 	return cause{text: "this node reaches no port of " + f.machinesOf(away) + ": either the machine is off, or a firewall or the network is in the way"},
@@ -136,8 +124,8 @@ func (f facts) takesPart(m etcd.MemberView) bool {
 // hidden fits if no member that is silent is down.
 func (f facts) hidden() (cause, bool) {
 	silent := f.failing()
-	if f.Verdict.Topic != etcd.TopicSilent || len(silent) == 0 || slices.ContainsFunc(silent, func(m etcd.MemberView) bool {
-		return m.Status != nil || m.Source == f.Own && f.Node != nil || badCertificate(m) || !f.takesPart(m)
+	if !f.leadIs(noAnswer) || len(silent) == 0 || slices.ContainsFunc(silent, func(m etcd.MemberView) bool {
+		return f.in(memberUnwell, memberRefusesTLS)(m) || f.isHere(m) || !f.takesPart(m)
 	}) {
 		return cause{}, false
 	}
@@ -181,7 +169,10 @@ func (f facts) stalled() (cause, bool) {
 	}
 	stuck := those(f.failing(), func(m etcd.MemberView) bool {
 		connected, apart, ok := f.peersOf(m)
-		return ok && !f.Ports[m.Source].Peer.Closed() && m.Member.Name != "" && m.Status.Leader != 0 && len(apart) == 0 && len(connected)+1 >= f.Verdict.Quorum
+		if !ok || m.Unstarted() || f.Ports[m.Source].Peer.Closed() {
+			return false
+		}
+		return m.Status.Leader != 0 && len(apart) == 0 && len(connected)+1 >= f.Tally.Quorum
 	})
 	where := f.machinesOf(stuck)
 	// After an outage, one direction may resume long after the other. The member then has every entry, and still gets no answer.
@@ -190,9 +181,10 @@ func (f facts) stalled() (cause, bool) {
 	fix := advice.WatchLoad(where)
 	// One that doesn't answer at all comes first. If it runs on a copy of this one's data, it takes its connections away.
 	mute := those(f.silentOthers(), func(m etcd.MemberView) bool {
-		return !f.Kubernetes && m.Member != nil && !unstarted(m) && !f.visited(m) && !f.takesPart(m)
+		started := m.Member != nil && !m.Unstarted()
+		return started && !f.visited(m) && !f.takesPart(m)
 	})
-	if len(mute) > 0 && f.onNodes() {
+	if len(mute) > 0 && !f.Kubernetes && f.onNodes() {
 		fix = f.startOrLook(mute...).Or(fix)
 	}
 	return memberCause(text, fix), len(stuck) > 0

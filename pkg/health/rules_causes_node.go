@@ -63,7 +63,7 @@ func (f facts) quorumIsShaky() bool {
 	lost := those(f.Voters(), func(m etcd.MemberView) bool {
 		return fails(m) && (!f.takesPart(m) || !f.Ports[m.Source].Client.Unanswered())
 	})
-	return broken && f.hasQuorum() && f.Verdict.Voters-len(lost) < f.Verdict.Quorum
+	return broken && f.hasQuorum() && f.Tally.Voters-len(lost) < f.Tally.Quorum
 }
 
 func (f facts) unlisted() (cause, bool) {
@@ -119,7 +119,7 @@ func (f facts) refusedCertificate() (cause, bool) {
 func (f facts) lostData() (cause, bool) {
 	own, _ := f.own()
 	switch fault, found := f.ownFault(); {
-	case unstarted(own): // it has no data yet, and so has lost none
+	case own.Unstarted(): // it has no data yet, and so has lost none
 		return cause{}, false
 	case fault.Kind == nodecheck.MovedData:
 		return memberCause(fault.Cause, fault.Fix.Unless(advice.OutOfDate, f.fixForLostData(own))), true
@@ -146,8 +146,8 @@ func (f facts) awaitsOthers(own etcd.MemberView) bool {
 func (f facts) fixForOwn(own etcd.MemberView) (seen string, fix advice.Action) {
 	pid, last := f.Node.Process.PID, f.orReplace(own)
 	switch {
-	case unstarted(own):
-		return "", advice.Worded(f.Verdict.Fix)
+	case own.Unstarted():
+		return "", f.lead.action
 	case f.awaitsOthers(own):
 		return "", f.regainQuorum()
 	case own.Status != nil && own.Status.Leader != 0 && f.visited(own): // the verdict may be from a node that takes it for stopped

@@ -143,7 +143,7 @@ func (f facts) blockedPath() (cause, bool) {
 	there := f.machinesOf(apart)
 	c := memberCause("other members are connected to "+there+", but this node reaches none of its ports: "+
 		"either a firewall or the network is in the way, or it has only just stopped", advice.OpenPath(there))
-	if f.Verdict.Topic == etcd.TopicSilent && len(f.failing()) == len(apart) {
+	if f.leadIs(noAnswer) && len(f.failing()) == len(apart) {
 		c.headline = "etcd on " + there + " can't be reached from this node"
 	}
 	return c, true
@@ -151,7 +151,7 @@ func (f facts) blockedPath() (cause, bool) {
 
 // stillLinked fits an endpoint that is silent, although all members that work are connected to it.
 func (f facts) stillLinked() (cause, bool) {
-	if f.Node != nil || f.Kubernetes || !f.onNodes() || f.Verdict.Topic != etcd.TopicSilent {
+	if !f.byEndpoints() || !f.onNodes() || !f.leadIs(noAnswer) {
 		return cause{}, false
 	}
 	for _, m := range f.failing() {
@@ -244,5 +244,5 @@ func (f facts) borrowedAddresses() []Finding {
 func (f facts) askedElsewhere() (cause, bool) {
 	c, ok := f.borrowedAddress()
 	c.headline, c.text = c.text, ""
-	return c, ok && f.Verdict.Topic == etcd.TopicSilent && !slices.ContainsFunc(f.failing(), func(m etcd.MemberView) bool { return m.Source != "" })
+	return c, ok && f.leadIs(noAnswer) && !slices.ContainsFunc(f.failing(), func(m etcd.MemberView) bool { return m.Source != "" })
 }

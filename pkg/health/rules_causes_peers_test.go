@@ -71,11 +71,11 @@ func TestWhatKeepsPeersApart(t *testing.T) {
 		},
 		"the TLS handshake fails": func(f *facts) {
 			f.stop(1)
-			f.Verdict.Topic, f.Members[1].Error = etcd.TopicSilent, "remote error: tls: internal error"
+			f.Members[1].Error = "remote error: tls: internal error"
 		},
 		"open the client port of node1": func(f *facts) {
 			f.stop(1)
-			f.Verdict.Topic, f.Node, f.Ports, f.Members[1].Source = etcd.TopicSilent, nil, nil, "10.0.0.2:2379"
+			f.Node, f.Ports, f.Members[1].Source = nil, nil, "10.0.0.2:2379"
 		},
 		"given https://10.0.0.9:2379": func(f *facts) {
 			for i, m := range f.Members {

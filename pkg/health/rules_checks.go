@@ -8,23 +8,21 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
-// RuleCheck is the result of a check of health. Those need measurements that status doesn't wait for.
-type RuleCheck struct {
-	ID    RuleID
-	Level etcd.Level
-	Text  string
-	Fix   command.Text
-	Deep  bool // it has run with --deep
+// rule returns the result of a check as a row of the rules. A check needs measurements that status doesn't wait for.
+// deep means that it has run with --deep.
+func (r Result) rule(deep bool) rule {
+	found := newFinding(etcd.Healthy, OK, r.Summary, advice.Worded(r.Remedy))
+	switch r.Level {
+	case Warning:
+		found.State, found.Level = etcd.Attention, Warning
+	case Critical:
+		found.State, found.Level = etcd.AtRisk, Critical
+	}
+	return rule{id: RuleID(r.ID), scope: ofCheck, deep: deep, check: func(facts) []Finding { return []Finding{found} }}
 }
 
-func (c RuleCheck) rule() rule {
-	state := map[etcd.Level]etcd.State{etcd.LevelOK: etcd.Healthy, etcd.LevelWarning: etcd.Attention, etcd.LevelCritical: etcd.AtRisk}[c.Level]
-	found := newFinding(state, c.Level, c.Text, advice.Worded(c.Fix))
-	return rule{id: c.ID, scope: ofCheck, deep: c.Deep, check: func(facts) []Finding { return []Finding{found} }}
-}
-
-// Of returns the finding of a check that was passed to [Evaluate].
-func (all Findings) Of(check RuleID) Finding {
+// of returns the finding of a check that was passed to [evaluateWith].
+func (all Findings) of(check RuleID) Finding {
 	return all[slices.IndexFunc(all, func(f Finding) bool { return f.rule.id == check })]
 }
 

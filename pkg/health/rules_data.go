@@ -52,7 +52,7 @@ func (f facts) startedAnew() Finding {
 		found.Text = "etcd has started anew, without the cluster's objects; this node still has its data"
 		found.action = advice.Recover("this node")
 	default: // a manifest names only the members that had joined before, so there may be more
-		found.action = advice.FindData(f.machinesOf(those(f.silentOthers(), func(m etcd.MemberView) bool { return m.Member != nil && !unstarted(m) })))
+		found.action = advice.FindData(f.machinesOf(those(f.silentOthers(), func(m etcd.MemberView) bool { return m.Member != nil && !m.Unstarted() })))
 	}
 	found.action = found.action.Or(advice.AcceptNewCluster())
 	return found
@@ -79,7 +79,7 @@ func (f facts) served() (revision int64) {
 func (f facts) outvoted() (cause, bool) {
 	odd := those(f.Members, func(m etcd.MemberView) bool { return m.Agreement == etcd.Outvoted })
 	sound := those(f.Working(), func(m etcd.MemberView) bool { return m.Agreement == etcd.Agrees && !m.Status.Learner })
-	if !f.Disagree || len(odd) == 0 || len(sound) < max(f.Verdict.Quorum, 1) {
+	if !f.Disagree || len(odd) == 0 || len(sound) < max(f.Tally.Quorum, 1) {
 		return cause{}, false
 	}
 	return cause{fix: f.rejoin(odd[0], sound[0]), explains: append([]string{"H07"}, memberChecks...)}, true
@@ -96,7 +96,7 @@ func (f facts) leftoverAlarm() (cause, bool) {
 		headline: "the alarm CORRUPT still stops etcd, although all voters have the same data now",
 		fix:      advice.DisarmCorrupt(),
 		explains: []string{"H02", "H20", "H48"},
-	}, f.Verdict.Topic == etcd.TopicCorrupt && disproved
+	}, f.leadIs(alarmCorrupt) && disproved
 }
 
 // staleCache finds an API server that kept running while etcd went back (kubernetes/kubernetes#95958).
@@ -122,7 +122,7 @@ func (f facts) staleCache() []Finding {
 // skippedWrites comes before the lost data of one member, because no member can be replaced without a write.
 func (f facts) skippedWrites() (cause, bool) {
 	working := f.Working()
-	if f.Verdict.Topic != etcd.TopicSkipping || f.Verdict.State != etcd.Down || len(working) == 0 {
+	if !f.leadIs(noWrites) || f.lead.State != etcd.Down || len(working) == 0 {
 		return cause{}, false
 	}
 	newest := slices.MaxFunc(working, func(a, b etcd.MemberView) int { return cmp.Compare(a.Status.Revision, b.Status.Revision) })

@@ -29,7 +29,7 @@ func (f facts) differentData() []Finding {
 	return []Finding{found}
 }
 
-// differentRevisions only blocks, because etcd's own verdict reports such a member.
+// differentRevisions only blocks, because [facts.oddRevisions] reports such a member.
 func (f facts) differentRevisions() []Finding {
 	odd := those(f.Members, func(m etcd.MemberView) bool { return m.Agreement != etcd.Agrees })
 	if len(odd) == 0 {
@@ -63,7 +63,7 @@ func (f facts) fixForOdd(odd []etcd.MemberView) advice.Action {
 
 // fixForDispute names no member to replace, because any of them may have the right data.
 func (f facts) fixForDispute() advice.Action {
-	absent := those(f.Voters(), func(m etcd.MemberView) bool { return m.Status == nil && !unstarted(m) })
+	absent := those(f.Voters(), func(m etcd.MemberView) bool { return m.Status == nil && !m.Unstarted() })
 	switch {
 	case slices.ContainsFunc(absent, func(m etcd.MemberView) bool { return m.NotAsked }):
 		return advice.AskAllMembers().Or(advice.ChooseData())

@@ -27,8 +27,8 @@ func TestRulesFixesAreTheDistributions(t *testing.T) {
 			"this node's is down":   {func(f *facts) { f.onNode().Distro = string(id); f.stop(0) }, s.Start()},
 			"live data fills it":    {func(f *facts) { f.fill(maintain.Contents{Stored: 99 << 20}) }, s.Restart()},
 			"a cluster of its own":  {func(f *facts) { f.Disagree, f.Members[2].Status.ClusterID, f.Members[2].Status.Leader = true, 8, 3 }, s.Halt()},
-			"a certificate ends":    {func(f *facts) { f.Verdict.Topic = etcd.TopicCertificate }, s.Renew()},
-			"the quota is too high": {func(f *facts) { f.Verdict.Topic = etcd.TopicLargeQuota }, s.Restart()},
+			"a certificate ends":    {func(f *facts) { f.Members[0].Certificates = []etcd.Certificate{{NotAfter: f.At}} }, s.Renew()},
+			"the quota is too high": {func(f *facts) { f.Members[0].Quota = 9 << 30 }, s.Restart()},
 			"force-new-cluster": {func(f *facts) {
 				f.Pods, f.Flags = map[string]*discover.Pod{}, of("node1", map[string]string{"force-new-cluster": "true"})
 			}, s.Place()},
@@ -64,7 +64,7 @@ func TestRecoverIsAdvisedOnlyWhereItWorks(t *testing.T) {
 func TestAMachineIsNamedInPlaceOfItsMember(t *testing.T) {
 	member := etcd.MemberView{Name: "web-1-0123abcd", Member: &etcd.Member{PeerURLs: []string{"https://10.0.0.7:2380"}}}
 	for id, want := range map[distro.ID]string{"": "web-1-0123abcd", distro.K3s: "web-1", distro.Kubespray: "10.0.0.7"} {
-		if got := (facts{&Observation{System: distro.System{ID: id}}}).machineOf(member); got != want {
+		if got := (facts{Observation: &Observation{System: distro.System{ID: id}}}).machineOf(member); got != want {
 			t.Errorf("%q: %s", id, got)
 		}
 	}
@@ -79,7 +79,10 @@ func troublesWithoutNodes(id distro.ID) map[string]string {
 		"empty":             func(f *facts) { f.Empty.Value = true },
 		"force-new-cluster": func(f *facts) { f.Flags = of("node1", map[string]string{"force-new-cluster": "true"}) },
 		"another address":   func(f *facts) { f.runsWith("node1", "https://10.0.0.9:2380", "https://10.0.0.9:2380") },
-		"cut off":           func(f *facts) { f.stop(2); f.Members[2].Status = &etcd.Status{ClusterID: 9} },
+		"cut off": func(f *facts) {
+			f.stop(2)
+			f.Members[2].Status, f.Members[2].Error = &etcd.Status{ClusterID: 9}, "knows no leader"
+		},
 		"left behind": func(f *facts) {
 			f.stop(2)
 			f.Disagree, f.Members[2].Status = true, &etcd.Status{ClusterID: 9, Revision: 99}
@@ -106,7 +109,7 @@ func TestNoFixSendsTheUserToAMember(t *testing.T) {
 		}
 	}
 	for address, want := range map[string]string{"10.0.0.7:2379": "10.0.0.7", "[fd00::7]:2379": "fd00::7"} {
-		if got := (facts{&Observation{System: distro.System{ID: distro.External}}}).machineOf(etcd.MemberView{Name: address}); got != want {
+		if got := (facts{Observation: &Observation{System: distro.System{ID: distro.External}}}).machineOf(etcd.MemberView{Name: address}); got != want {
 			t.Errorf("the machine of %s is %s", address, got)
 		}
 	}

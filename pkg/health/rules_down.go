@@ -16,7 +16,7 @@ import (
 // silentOthers returns the members on other nodes that were asked, and did not answer.
 func (f facts) silentOthers() []etcd.MemberView {
 	return slices.DeleteFunc(slices.Clone(f.Members), func(m etcd.MemberView) bool {
-		return m.Status != nil || m.NotAsked || f.Node != nil && m.Source == f.Own
+		return m.Status != nil || m.NotAsked || f.isHere(m)
 	})
 }
 
@@ -30,8 +30,8 @@ func (f facts) orReplace(own etcd.MemberView) advice.Action {
 
 // mayHideQuorum reports whether enough members for a quorum run without answering, or could be behind a firewall.
 func (f facts) mayHideQuorum() bool {
-	hidden := those(f.silentOthers(), func(m etcd.MemberView) bool { return f.runs(m) || f.givesNoSign(m) })
-	return !f.hasQuorum() && len(hidden) >= max(f.Verdict.Quorum, 1)
+	hidden := those(f.silentOthers(), f.in(memberRefusesTLS, memberListens, memberNoSign))
+	return !f.hasQuorum() && len(hidden) >= max(f.Tally.Quorum, 1)
 }
 
 // guarded adds a condition to a recovery that might undo the writes of such a quorum.
@@ -60,14 +60,20 @@ func (f facts) replace(m etcd.MemberView) advice.Action {
 	switch possible := len(others) == 0 || m.Member != nil && f.mayReplace(m); {
 	case len(others) == 0 && len(learners) > 0:
 		return advice.LearnerFirst(learners[0])
-	case possible && f.Node != nil && f.Node.Live && m.Source == f.Own && f.System.Rancher() && m.Status == nil && len(f.Working()) > 0:
-		return advice.ReplaceFrom(f.machineOf(f.Working()[0]), m) // without its data, this server may not find the others again
+	case possible && f.mayNotFindOthers(m) && len(f.Working()) > 0:
+		return advice.ReplaceFrom(f.machineOf(f.Working()[0]), m)
 	case possible:
 		return advice.ReplaceMember(m)
-	case len(f.Working()) < f.Verdict.Quorum, f.runs(others[0]):
+	case len(f.Working()) < f.Tally.Quorum, f.runs(others[0]):
 		return advice.LookOn(f.machineOf(others[0]), "first see why another member fails")
 	}
 	return advice.BringBackFirst(others[0])
+}
+
+// mayNotFindOthers reports whether m is this server of k3s or RKE2, and is down. Without its data, it may not find the others again.
+func (f facts) mayNotFindOthers(m etcd.MemberView) bool {
+	onItsServer := f.isHere(m) && f.Node.Live && f.System.Rancher()
+	return onItsServer && m.Status == nil
 }
 
 // mayReplace asks the planner of member replace. Whether etcd takes a new member while another is down depends on its version.
@@ -78,7 +84,7 @@ func (f facts) mayReplace(m etcd.MemberView) bool {
 
 // replaceIfPossible is replace as a last resort. New data doesn't help a member whose certificate is refused.
 func (f facts) replaceIfPossible(m etcd.MemberView) advice.Action {
-	if badCertificate(m) || f.Verdict.Healthy < f.Verdict.Quorum || len(f.learnersBesides(m)) > 0 {
+	if badCertificate(m) || f.Tally.Healthy < f.Tally.Quorum || len(f.learnersBesides(m)) > 0 {
 		return advice.Action{}
 	}
 	return f.replace(m)
@@ -128,9 +134,9 @@ func (f facts) fixFromKnownData(own etcd.MemberView) advice.Action {
 // That loses no write, and a recovery would not start an etcd whose settings are wrong.
 func (f facts) recoverIfNeeded(survivors int, recovery advice.Action) advice.Action {
 	unseen := those(f.silentOthers(), func(m etcd.MemberView) bool {
-		ports := f.Ports[m.Source]
-		votes := len(f.Voters()) == 0 || m.Member != nil && !m.Member.Learner && !unstarted(m) // without a list, each counts
-		return votes && !f.visited(m) && (f.runs(m) || ports.Peer.Reach == PortRefused || ports.Client.Reach == PortRefused)
+		machineIsOn := f.conditionOf(m) <= memberStopped || f.Ports[m.Source].Client.Reach == PortRefused
+		votes := len(f.Voters()) == 0 || isStartedVoter(m) // without a list, each counts
+		return votes && !f.visited(m) && machineIsOn
 	})
 	away := those(f.silentOthers(), f.givesNoSign)
 	if survivors == 0 && len(f.Members) == 2 && len(f.Voters()) == 0 && len(f.Visits) <= 2 { // it knows only the one that it joined
@@ -138,8 +144,8 @@ func (f facts) recoverIfNeeded(survivors int, recovery advice.Action) advice.Act
 	}
 	switch {
 	case f.mayHideQuorum(): // that has its own first step
-	case len(unseen) > 0 && survivors+len(unseen) >= f.Verdict.Quorum:
-		return advice.LookOn(f.machinesOf(unseen), "see why etcd doesn't answer").Unless(advice.FewerHaveData(f.Verdict.Quorum), recovery)
+	case len(unseen) > 0 && survivors+len(unseen) >= f.Tally.Quorum:
+		return advice.LookOn(f.machinesOf(unseen), "see why etcd doesn't answer").Unless(advice.FewerHaveData(f.Tally.Quorum), recovery)
 	case len(away) > 0: // a recovery would refuse to go on without them
 		return f.startOrLook(away...).Unless(advice.MachinesGone, recovery)
 	}
@@ -202,7 +208,7 @@ func (f facts) regainQuorum() advice.Action {
 	if len(down) == 0 || !f.onNodes() {
 		return advice.Action{}
 	}
-	if f.Node == nil && len(those(f.Members, f.runs)) >= f.Verdict.Quorum { // their nodes show what keeps them apart
+	if f.Node == nil && len(those(f.Members, f.runs)) >= f.Tally.Quorum { // their nodes show what keeps them apart
 		return f.startOrLook(down...)
 	}
 	survivor := "this node"
@@ -229,7 +235,7 @@ func (f facts) startOrLook(down ...etcd.MemberView) advice.Action {
 	if len(stopped) == 0 && len(those(down, f.visited)) == len(down) {
 		return advice.ReadLog()
 	}
-	if !slices.ContainsFunc(stopped, func(m etcd.MemberView) bool { return f.Ports[m.Source].Peer.Reach != PortRefused || f.visited(m) }) {
+	if !slices.ContainsFunc(stopped, func(m etcd.MemberView) bool { return f.conditionOf(m) != memberStopped || f.visited(m) }) {
 		return advice.LookAtSilent(f.machinesOf(down), f.machinesOf(stopped))
 	}
 	return advice.StartMember(f.machinesOf(stopped), slices.ContainsFunc(stopped, f.givesNoSign))
@@ -254,7 +260,7 @@ func badCertificate(m etcd.MemberView) bool {
 func (f facts) isJoining(endpoint etcd.MemberView) bool {
 	machine, _ := addressOf("//" + endpoint.Source)
 	return endpoint.Member == nil && machine.IsValid() && slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool {
-		if !unstarted(m) {
+		if !m.Unstarted() {
 			return false
 		}
 		listed, _ := addressOf(cmp.Or(m.Member.PeerURLs...))
@@ -268,8 +274,8 @@ func (f facts) bringBack() (cause string, fix advice.Action) {
 	if at < 0 {
 		return "", fix
 	}
-	if f.Verdict.Healthy < f.Verdict.Quorum && !slices.ContainsFunc(f.Members, badCertificate) { // some of the silent ones work
-		stopped := those(f.silentOthers(), func(m etcd.MemberView) bool { return !f.runs(m) && f.Ports[m.Source].Peer.Reach == PortRefused })
+	if f.Tally.Healthy < f.Tally.Quorum && !slices.ContainsFunc(f.Members, badCertificate) { // some of the silent ones work
+		stopped := those(f.silentOthers(), f.in(memberStopped))
 		if len(stopped) > 0 && f.Node != nil {
 			fix = f.startOrLook(stopped...)
 		}

@@ -28,7 +28,8 @@ type Finding struct {
 	needsData bool          // it leads to new data, perhaps after a repair of the node
 	rule      rule
 
-	odd []etcd.MemberView // the members that have other data than the majority
+	slow []etcd.MemberView // the members that have a problem only because our time ran out
+	odd  []etcd.MemberView // the members that have other data than the majority
 }
 
 func newFinding(state etcd.State, level etcd.Level, text string, fix advice.Action) Finding {
@@ -106,23 +107,6 @@ func operationOf(c command.Command) Operation {
 
 // Findings are the result of [Evaluate].
 type Findings []Finding
-
-// Verdict returns the first finding with the others as its reasons. It keeps the counts of v.
-func (all Findings) Verdict(v etcd.Verdict) etcd.Verdict {
-	first := all[0]
-	v.Level, v.State, v.Summary, v.Fix, v.Reasons = first.Level, first.State, first.Text, first.Fix, slices.Concat(first.Causes, first.also)
-	v.Alternatives = first.Alternatives
-	if first.rule.id == split { // the other rules have taken the members for one cluster
-		return v
-	}
-	for _, found := range all[1:] {
-		if found.Level != etcd.LevelOK {
-			v.Reasons = slices.Concat(v.Reasons, []string{found.Text}, found.Causes, found.also)
-		}
-	}
-	v.Reasons = slices.DeleteFunc(v.Reasons, func(reason string) bool { return reason == v.Summary })
-	return v
-}
 
 // Blocking returns the findings for which an operation must be refused.
 func (all Findings) Blocking(op Operation) Findings {

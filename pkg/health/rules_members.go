@@ -69,7 +69,7 @@ func (f facts) learners() (all []Finding) {
 				advice.Promote(m)))
 		case f.Running[m.Source].Value > catchUpTime:
 			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, m.Name+" is a learner that does not catch up", advice.ReplaceMember(m)))
-		case f.Verdict.Voters%2 == 0: // the fix for that would be a second learner, which etcd refuses
+		case f.Tally.Voters%2 == 0: // the fix for that would be a second learner, which etcd refuses
 			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, m.Name+" is a learner that is catching up",
 				advice.AwaitLearner(m)))
 		}
@@ -230,7 +230,7 @@ func (f facts) misplaced(m etcd.MemberView, peers []string) Finding {
 
 func (f facts) forcedAnew(node string) Finding {
 	level := etcd.LevelWarning
-	if f.Verdict.Voters > 1 {
+	if f.Tally.Voters > 1 {
 		level = etcd.LevelCritical
 	}
 	return newFinding(etcd.AtRisk, level, "etcd on "+node+" has --force-new-cluster, so each restart drops all other members",

@@ -54,7 +54,7 @@ func TestOfTwoClustersTheOlderMayBeKept(t *testing.T) {
 	f.onNode()
 	f.Members[0].Status.Version, f.Members[1].Status.Version = "3.7.3", "3.6.16"
 	f.Disagree, f.Members[1].Status.ClusterID, f.Members[1].Status.Leader = true, 8, f.Members[1].ID()
-	said := words(Evaluate(f.at(distro.K3s, advice.OnNode).Observation).Verdict(f.Verdict))
+	said := words(Evaluate(f.at(distro.K3s, advice.OnNode).Observation).Verdict(f.Tally))
 	for _, want := range []string{"first upgrade k3s on node1", "if node1 has the data that you want to keep"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("lacks %q: %s", want, said)
@@ -77,7 +77,7 @@ func TestNoMemberIsReplacedBesideALearner(t *testing.T) {
 	} {
 		f := kubeadm(4)
 		f.learner(time.Second, 0)
-		f.Members[3].Member.Learner, f.Verdict.Healthy, f.Verdict.Quorum = true, 3, 2
+		f.Members[3].Member.Learner = true
 		c.change(f)
 		if said := words(f.judge()); strings.Contains(said, "member replace") || !strings.Contains(said, c.says) {
 			t.Errorf("%s: %s", name, said)

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
@@ -47,18 +46,18 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 		"damaged, and not started": {func(f *facts) { damage(f, 0); f.Node.Run.Blank = true }, "damaged", "read why the kubelet"},
 		"it knows no other member, but one has refused it": {func(f *facts) {
 			f.onNode().Log = &nodecheck.Exit{Kind: nodecheck.NoData, Text: "tocommit(87) is out of range"}
-			f.Members, f.Verdict.Healthy, f.Verdict.Voters, f.Verdict.Quorum = f.Members[:1], 1, 1, 1
+			f.Members = f.Members[:1]
 			f.stop(0)
 		}, "older", "see whether the other members work"},
 		"a wiped member has joined a wiped founder, whose cluster has the old ID": {func(f *facts) {
 			seat := etcd.MemberView{Name: "node2-before", Member: &etcd.Member{ID: 9, Name: "node2-before", PeerURLs: f.Members[2].Member.PeerURLs}}
 			f.Members[2].Healthy, f.Members[2].Status.Leader, f.Members[2].Status.Revision = false, 0, 2
-			f.Members, f.Disagree, f.Verdict.Level, f.Verdict.State = append(f.Members, seat), true, etcd.LevelCritical, etcd.AtRisk
+			f.Members, f.Disagree = append(f.Members, seat), true
 		}, "2 separate clusters: node0+node1, node2", "stop etcd on node2"},
 		"it is wiped, and knows only the member that it joined, which is down too": {func(f *facts) {
 			f.onNode().Data = nodecheck.Data{}
 			f.Node.Log = &nodecheck.Exit{Kind: nodecheck.NoData}
-			f.Members, f.Verdict.Healthy, f.Verdict.Voters = f.Members[:2], 2, 2
+			f.Members = f.Members[:2]
 			f.stop(0, 1)
 			f.Members[0].Member, f.Members[1].Member = nil, nil
 			reach(f, "node1", PortRefused, PortRefused)
@@ -70,7 +69,7 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 		}, "not in it", "look for the data, as root on node2:"},
 		"k3s has renamed its member since the data was lost": {func(f *facts) {
 			f.onNode().Data = nodecheck.Data{}
-			f.Members, f.Verdict.Healthy, f.Verdict.Voters, f.Verdict.Quorum = f.Members[:1], 1, 1, 1
+			f.Members = f.Members[:1]
 			f.System.ID, f.Kubeadm, f.Node.Distro, f.Node.MemberName = distro.K3s, false, string(distro.K3s), "node0-000a084a"
 			f.Node.Log = &nodecheck.Exit{Kind: nodecheck.NoData}
 			f.stop(0)
@@ -100,10 +99,10 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			f.stop(2)
 			learner := etcd.MemberView{Name: "3", Member: &etcd.Member{ID: 3, PeerURLs: f.Members[2].Member.PeerURLs, Learner: true}}
 			f.Members[2] = etcd.MemberView{Name: "10.0.0.3:2379", Source: "10.0.0.3:2379"}
-			f.Members, f.Kubernetes, f.Verdict.Fix = append(f.Members, learner), false, command.Textf("start it")
-		}, "", "start it"},
+			f.Members, f.Kubernetes = append(f.Members, learner), false
+		}, "", "show how to start it"},
 		"another member list, and other data": {func(f *facts) {
-			f.Disagree, f.Members[2].Agreement, f.Verdict.Level, f.Verdict.State = true, etcd.Outvoted, etcd.LevelCritical, etcd.AtRisk
+			f.Disagree, f.Members[2].Agreement = true, etcd.Outvoted
 		}, "", "stop etcd on node2"},
 		"it stops between two looks": {func(f *facts) {
 			f.onNode().URL = "https://127.0.0.1:2379"
@@ -112,7 +111,7 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 		"one is stopped, and one takes no clients": {func(f *facts) {
 			f.onNode()
 			f.stop(2)
-			f.Members[1].Status, f.Members[1].Healthy, f.Verdict.Healthy = nil, false, 1
+			f.Members[1].Status, f.Members[1].Healthy = nil, false
 			reach(f, "node1", PortRefused, PortOpen)
 			reach(f, "node2", PortRefused, PortRefused)
 		}, "", "see why etcd doesn't answer, as root on node2"},
@@ -134,7 +133,7 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			f.onNode()
 			usurped := etcd.MemberView{Name: "node1", Member: f.Members[1].Member}
 			f.Members[1].Member, f.Members[0].Healthy, f.Members[0].Status.Leader = f.Members[0].Member, false, 0
-			f.Members, f.Verdict.Level, f.Verdict.State = append(f.Members, usurped), etcd.LevelWarning, etcd.Degraded
+			f.Members = append(f.Members, usurped)
 			f.Ports["node1"] = Ports{Client: Port{Address: "10.0.0.2:2379", Reach: PortOpen}}
 			delete(f.Pods, "node1")
 		}, "is a copy of that member's", "see whose data it has, as root on node1"},

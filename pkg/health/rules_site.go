@@ -9,7 +9,7 @@ import (
 
 // siteOf returns where the fixes for an observation are carried out.
 func siteOf(o *Observation) advice.Site {
-	s := advice.Site{System: o.System, Main: o.Kubeadm, Managed: o.Managed, PeerPort: facts{o}.peerPort()}
+	s := advice.Site{System: o.System, Main: o.Kubeadm, Managed: o.Managed, PeerPort: facts{Observation: o}.peerPort()}
 	switch {
 	case o.Node != nil:
 		s.Access, s.Manifest = advice.OnNode, o.Node.Manifest
@@ -20,7 +20,7 @@ func siteOf(o *Observation) advice.Site {
 		s.Learner = &o.Members[at]
 	}
 	if o.Node == nil || len(o.Members) != 1 { // the only machine needs no SSH to itself
-		s.Hosts = facts{o}.sshHosts()
+		s.Hosts = facts{Observation: o}.sshHosts()
 	}
 	return s
 }
@@ -47,3 +47,6 @@ func (f facts) onNodes() bool { return siteOf(f.Observation).OnNodes() }
 
 // machineOf is nodeOf, but also for a member that is not named after its machine.
 func (f facts) machineOf(m etcd.MemberView) string { return advice.Site{System: f.System}.Machine(m) }
+
+// byEndpoints reports whether the members were named by their addresses.
+func (f facts) byEndpoints() bool { return f.Node == nil && !f.Kubernetes }

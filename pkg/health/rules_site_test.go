@@ -17,7 +17,7 @@ func TestOneLearnerAtATime(t *testing.T) {
 		"a Node": func(f *facts) {
 			f.ControlPlane.Value = append(f.ControlPlane.Value, ControlNode{Name: "new", Address: "10.0.0.9"})
 		},
-		"a pod": func(f *facts) { f.stop(2); f.Members[2].Member, f.Verdict.Topic = nil, etcd.TopicSilent },
+		"a pod": func(f *facts) { f.stop(2); f.Members[2].Member = nil },
 		"this node": func(f *facts) {
 			f.onNode()
 			f.stop(0)
@@ -48,9 +48,8 @@ func TestFixesNameTheMembersPeerPort(t *testing.T) {
 	f := kubeadm(3)
 	for i, m := range f.Members {
 		m.Member.PeerURLs[0] = fmt.Sprintf("https://10.0.0.%d:7001", i+1) // its pod has the same slice
-		m.Status.Leader, f.Members[i].Healthy = 0, false
 	}
-	f.Verdict.Level, f.Verdict.State, f.Verdict.HasQuorum = etcd.LevelCritical, etcd.Down, new(false)
+	f.loseLeader()
 	if said := words(f.judge()); !strings.Contains(said, "open port 7001") || strings.Contains(said, "2380") {
 		t.Error(said)
 	}

@@ -15,8 +15,6 @@ func states() []suspect {
 		{"no endpoint", symptom, facts.noEndpointAnswers},
 		{"no quorum", symptom, facts.quorumLost},
 		{"other member", symptom, facts.otherMemberDown},
-		{"expiry", symptom, facts.certificateEnds},
-		{"large quota", symptom, facts.largeQuota},
 		{"full", symptom, facts.full},
 	}
 }
@@ -30,7 +28,7 @@ func (f facts) ownMemberDown() (cause, bool) {
 }
 
 func (f facts) allSilent() bool {
-	return f.Verdict.State == etcd.Unknown && len(f.silentOthers()) == len(f.Members)
+	return f.lead.State == etcd.Unknown && len(f.silentOthers()) == len(f.Members)
 }
 
 func (f facts) noEndpointAnswers() (cause, bool) {
@@ -39,41 +37,23 @@ func (f facts) noEndpointAnswers() (cause, bool) {
 }
 
 func (f facts) quorumLost() (cause, bool) {
-	if f.Verdict.State == etcd.Down || f.allSilent() && f.System.Known() && len(f.Members) > 0 {
+	if dead := f.allSilent() && f.System.Known() && len(f.Members) > 0; dead || f.lead.State == etcd.Down {
 		return cause{fix: f.regainQuorum(), explains: []string{"H02", "H10"}}, true
 	}
 	return cause{}, false
 }
 
 func (f facts) otherMemberDown() (cause, bool) {
-	if f.Verdict.State != etcd.Degraded {
+	if f.lead.State != etcd.Degraded {
 		return cause{}, false
 	}
 	text, fix := f.bringBack()
 	return cause{text: text, fix: fix}, true
 }
 
-func (f facts) certificateEnds() (cause, bool) {
-	return cause{fix: advice.Renew()}, f.Verdict.Topic == etcd.TopicCertificate
-}
-
-func (f facts) largeQuota() (cause, bool) {
-	fix := advice.LowerQuota()
-	if slices.ContainsFunc(f.Members, needsLargeQuota) {
-		fix = advice.Shrink()
-	}
-	return cause{fix: fix}, f.Verdict.Topic == etcd.TopicLargeQuota
-}
-
-// needsLargeQuota reports whether a member's database needs more than the quota that etcd is made for.
-func needsLargeQuota(m etcd.MemberView) bool {
-	return m.Status != nil && etcd.QuotaFor(m.Status.DBSize) > etcd.LargestQuota
-}
-
 func (f facts) full() (cause, bool) {
-	v, filler := f.Verdict, maintain.FullnessOf(f.Overview, f.Contents)
-	nearly := v.State == etcd.AtRisk && v.Level == etcd.LevelWarning && v.Topic == etcd.TopicOther
-	if filler == maintain.NotFull || v.State != etcd.ReadOnly && !nearly {
+	filler := maintain.FullnessOf(f.Overview, f.Contents)
+	if filler == maintain.NotFull || f.lead.State != etcd.ReadOnly && !f.leadIs(quotaNear) {
 		return cause{}, false
 	}
 	text, fix := maintain.ExplainFullness(filler, f.Overview, f.Contents, TuneFlags(f.Observation)...)

@@ -19,13 +19,12 @@ import (
 
 // kubeadm returns the facts of n healthy members, as a kubeconfig shows them.
 func kubeadm(n int) *facts {
-	f := &facts{&Observation{Kubeadm: true, Kubernetes: true, Pods: map[string]*discover.Pod{}, Etcdctl: []string{"etcdctl"}}}
+	f := &facts{Observation: &Observation{Kubeadm: true, Kubernetes: true, Pods: map[string]*discover.Pod{}, Etcdctl: []string{"etcdctl"}}}
 	f.System.ID = distro.Kubeadm
-	f.Verdict = etcd.Verdict{Level: etcd.LevelOK, State: etcd.Healthy, Summary: "fine", Voters: n, Healthy: n, Quorum: n/2 + 1, HasQuorum: new(true)}
 	for i := range n {
 		name, peers := fmt.Sprint("node", i), []string{fmt.Sprintf("https://10.0.0.%d:2380", i+1)}
 		f.Members = append(f.Members, etcd.MemberView{
-			Name: name, Node: name, Source: name, Healthy: true, Lag: new(uint64), Quota: 100 << 20,
+			Name: name, Node: name, Source: name, Healthy: true, Read: etcd.ReadPassed, Lag: new(uint64), Quota: 100 << 20,
 			Member: &etcd.Member{ID: etcd.ID(i + 1), Name: name, PeerURLs: peers},
 			Status: &etcd.Status{ClusterID: 9, MemberID: etcd.ID(i + 1), Leader: 1, Revision: 50, RaftIndex: 900},
 		})
@@ -34,13 +33,20 @@ func kubeadm(n int) *facts {
 		}}
 		f.ControlPlane.Value = append(f.ControlPlane.Value, ControlNode{Name: name})
 	}
+	f.count()
 	return f
 }
 
-func (f *facts) judge() etcd.Verdict { return Evaluate(f.Observation).Verdict(f.Verdict) }
+// count brings the tally up to date with the members.
+func (f *facts) count() { f.Tally = etcd.TallyOf(f.Members) }
+
+func (f *facts) judge() Verdict {
+	f.count()
+	return Evaluate(f.Observation).Verdict(f.Tally)
+}
 
 // allWays returns the fix with its alternatives.
-func allWays(v etcd.Verdict) string {
+func allWays(v Verdict) string {
 	text := v.Fix.String()
 	for _, way := range v.Alternatives {
 		text += "; or " + way.String()
@@ -61,25 +67,23 @@ func (f *facts) onNode() *nodecheck.State {
 	return f.Node
 }
 
-// stop silences members, and gives f the state that package etcd would.
+// stop silences members. The others lose their leader if they are too few.
 func (f *facts) stop(members ...int) {
 	for _, i := range members {
-		f.Members[i].Status, f.Members[i].Healthy = nil, false
-		f.Verdict.Healthy--
+		f.Members[i].Status, f.Members[i].Healthy, f.Members[i].Read = nil, false, etcd.ReadUndecided
 	}
-	switch v := &f.Verdict; {
-	case v.Healthy >= v.Quorum:
-		v.Level, v.State = etcd.LevelWarning, etcd.Degraded
-	case v.Healthy == 0:
-		v.Level, v.State, v.HasQuorum = etcd.LevelCritical, etcd.Unknown, nil
-	default:
-		v.Level, v.State, v.HasQuorum = etcd.LevelCritical, etcd.Down, new(false)
-		for i := range f.Members {
-			if m := &f.Members[i]; m.Status != nil {
-				m.Healthy, m.Status.Leader = false, 0
-			}
+	if f.count(); f.Tally.Healthy < f.Tally.Quorum {
+		f.loseLeader()
+	}
+}
+
+func (f *facts) loseLeader() {
+	for i := range f.Members {
+		if m := &f.Members[i]; m.Status != nil {
+			m.Healthy, m.Status.Leader, m.Read = false, 0, etcd.ReadFailed
 		}
 	}
+	f.count()
 }
 
 // runsWith leaves only a member's command line known.
@@ -89,13 +93,13 @@ func (f *facts) runsWith(member, advertised, listens string) {
 }
 
 func (f *facts) fill(contents maintain.Contents) {
-	f.Verdict.Level, f.Verdict.State, f.Contents = etcd.LevelCritical, etcd.ReadOnly, &contents
+	f.Contents = &contents
 	f.Members[0].Alarms, f.Members[0].Status.DBSize, f.Members[0].Status.DBSizeInUse = []string{"NOSPACE"}, 101<<20, 100<<20
 }
 
 func (f *facts) learner(running time.Duration, lag uint64) {
-	m := &f.Members[3]
-	m.Status.Learner, m.Lag, f.Verdict.Voters, f.Running = true, &lag, 3, of(m.Source, running)
+	m := &f.Members[len(f.Members)-1]
+	m.Status.Learner, m.Lag, f.Running = true, &lag, of(m.Source, running)
 }
 
 var elsewhere = regexp.MustCompile(`on (node1|node2|10\.0\.0\.2|each other|the server whose)`)
@@ -109,15 +113,14 @@ func TestJudge(t *testing.T) {
 		level     etcd.Level
 		says, fix string
 	}{
-		{"fine", 3, func(*facts) {}, ok, "fine", ""},
-		{"fine on a node", 3, func(f *facts) { f.onNode() }, ok, "fine", ""},
-		{"an old crash in the log", 3, func(f *facts) { f.onNode().Log = &nodecheck.Exit{Kind: nodecheck.Damaged} }, ok, "fine", ""},
-		{"a DNS name in the list", 3, func(f *facts) { f.Members[1].Member.PeerURLs = []string{"https://node1.example:2380"} }, ok, "fine", ""},
-		{"members not named after nodes", 1, func(f *facts) { f.ControlPlane.Value = []ControlNode{{Name: "a"}, {Name: "b"}} }, ok, "fine", ""},
-		{"a leader change", 3, func(f *facts) { f.Members[2].Status.Leader = 3 }, ok, "fine", ""},
+		{"fine", 3, func(*facts) {}, ok, "members, leader", ""},
+		{"fine on a node", 3, func(f *facts) { f.onNode() }, ok, "members, leader", ""},
+		{"an old crash in the log", 3, func(f *facts) { f.onNode().Log = &nodecheck.Exit{Kind: nodecheck.Damaged} }, ok, "members, leader", ""},
+		{"a DNS name in the list", 3, func(f *facts) { f.Members[1].Member.PeerURLs = []string{"https://node1.example:2380"} }, ok, "members, leader", ""},
+		{"members not named after nodes", 1, func(f *facts) { f.ControlPlane.Value = []ControlNode{{Name: "a"}, {Name: "b"}} }, ok, "members, leader", ""},
+		{"a leader change", 3, func(f *facts) { f.Members[2].Status.Leader, f.Members[2].Status.RaftTerm = 3, 1 }, ok, "members, leader", ""},
 		{"a learner has just caught up", 4, func(f *facts) { f.learner(time.Second, 0) }, warning, "still a learner", "member promote node3"},
-		{"a learner catches up with two voters", 4, func(f *facts) { f.learner(time.Second, 5000); f.Verdict.Voters = 2 },
-			warning, "is catching up", "member promote node3"},
+		{"a learner catches up with two voters", 3, func(f *facts) { f.learner(time.Second, 5000) }, warning, "is catching up", "member promote node2"},
 		{"a learner catches up", 4, func(f *facts) { f.learner(5*time.Minute, 5000) }, ok, "node3 is joining", ""},
 		{"a forgotten learner", 4, func(f *facts) { f.learner(time.Hour, 0) }, warning, "still a learner", "member promote node3"},
 		{"a learner stays behind", 4, func(f *facts) { f.learner(time.Hour, 5000) }, warning, "does not catch up", "member replace node3 --overrule running"},
@@ -159,7 +162,7 @@ func TestJudge(t *testing.T) {
 			warning, "not known whether it runs an etcd of its own: it did not answer in time (if it is only slow, raise --timeout)", "member add b"},
 		{"a node that needs no member", 1, func(f *facts) {
 			f.ControlPlane.Value = append(f.ControlPlane.Value, ControlNode{Name: "b", Client: true})
-		}, ok, "fine", ""},
+		}, ok, "members, leader", ""},
 		{"a node with its own etcd", 1, func(f *facts) {
 			f.ControlPlane.Value = append(f.ControlPlane.Value, ControlNode{Name: "b", RunsEtcd: true})
 		}, critical, "not in this cluster", "stop etcd on b"},
@@ -169,8 +172,8 @@ func TestJudge(t *testing.T) {
 		}, critical, "not in this cluster", "recover FILE"},
 		{"a learner can't reach the only voter", 2, func(f *facts) {
 			f.Members[0].Member.PeerURLs, f.Members[1].Member.Name = []string{"http://localhost:2380"}, ""
+			f.Members[1].Member.Learner = true
 			f.stop(1)
-			f.Verdict.Level, f.Verdict.State, f.Verdict.Voters, f.Verdict.HasQuorum = warning, etcd.Degraded, 1, new(true)
 		}, warning, "at http://localhost:2380", "member update 1"},
 		{"empty", 1, func(f *facts) { f.onNode(); f.Empty.Value = true }, critical, "objects are not in it", "recover FILE --on-node"},
 		{"empty on k3s", 1, func(f *facts) { f.onNode(); f.Empty.Value, f.System.ID = true, "k3s" },
@@ -179,25 +182,25 @@ func TestJudge(t *testing.T) {
 			critical, "not in it", "on each other control plane node: kubectl etcd status --on-node; if no node"},
 		{"empty, and the manifests don't name the last member", 2, func(f *facts) { f.onNode(); f.Empty.Value = true }, critical, "not in it", "look for the data"},
 		{"a wiped majority has started anew", 3, func(f *facts) {
-			f.Verdict.Healthy, f.Disagree, f.Members[1].Healthy = 2, true, false
+			f.Disagree, f.Members[1].Healthy = true, false
 			f.Members[1].Status = &etcd.Status{ClusterID: 8, MemberID: 7, Revision: 900}
 		}, critical, "node0+node2 is a cluster of its own at revision 50; node1 has later data",
 			"left, on node1: kubectl etcd recover --on-node --from-this-node; if the others were taken back on purpose, stop etcd on node1"},
 		{"a member that was left out of a recovery", 3, func(f *facts) {
-			f.Verdict.Healthy, f.Disagree, f.Members[1].Healthy = 2, true, false
+			f.Disagree, f.Members[1].Healthy = true, false
 			f.Members[1].Status = &etcd.Status{ClusterID: 8, MemberID: 7, Revision: 40}
 		}, critical, "2 separate clusters: node0+node2, node1", "stop etcd on node1"},
 		{"another node has moved", 3, func(f *facts) { f.onNode(); f.runsWith("node1", "https://10.0.0.77:2380", "https://10.0.0.77:2380") },
 			warning, "has node1 at https://10.0.0.2:2380", "member update 2 --peer-urls=https://10.0.0.77:2380"},
 		{"another member is listed at a second address", 3, func(f *facts) { f.onNode(); f.runsWith("node1", "https://10.0.0.77:2380", "https://0.0.0.0:2380") },
-			ok, "fine", ""},
+			ok, "members, leader", ""},
 		{"the others are empty", 3, func(f *facts) {
 			f.onNode().Data.Database.Revision, f.Empty.Value = 900, true
 			f.stop(0)
 		}, critical, "this node still has its data", "--from-this-node"},
 		{"the first member has started anew", 3, func(f *facts) {
 			f.stop(1)
-			f.Verdict.Healthy, f.Disagree, f.Members[2].Healthy, f.Members[2].Status.Leader, f.Members[2].Status.Revision = 1, true, false, 0, 900
+			f.Disagree, f.Members[2].Healthy, f.Members[2].Status.Leader, f.Members[2].Status.Revision = true, false, 0, 900
 		}, critical, "node0 is a cluster of its own at revision 50; node2 has later data", "on node2: kubectl etcd recover"},
 		{"wiped, and no other member is known", 1, func(f *facts) { f.onNode().Data.Written = time.Time{}; f.stop(0) },
 			critical, "is gone", "on another node that works: kubectl etcd member replace node0 --on-node; if there are none, or none has its data, restore"},
@@ -290,11 +293,11 @@ func TestJudge(t *testing.T) {
 		{"nothing answers, by endpoints", 3, func(f *facts) { f.Kubeadm, f.Kubernetes, f.Pods = false, false, nil; f.stop(0, 1, 2) },
 			critical, "", "gone or were reset, rebuild on a bare one: kubectl etcd recover --rebuild --ssh"},
 		{"a large quota that the data needs", 1, func(f *facts) {
-			f.Verdict.Level, f.Verdict.Topic, f.Members[0].Quota, f.Members[0].Status.DBSize = warning, etcd.TopicLargeQuota, 9<<30, 7<<30
+			f.Members[0].Quota, f.Members[0].Status.DBSize = 9<<30, 7<<30
 		}, warning, "", "keep the quota"},
 		{"a full disk, and no member list", 1, func(f *facts) {
 			f.onNode().Disk = &nodecheck.Disk{Size: 1 << 30}
-			f.Verdict.Level, f.Verdict.State, f.Members[0].Member, f.Members[0].Healthy = warning, etcd.Attention, nil, false
+			f.Members[0].Member, f.Members[0].Healthy = nil, false
 		}, critical, "is full", "free space"},
 		{"wiped, and the others run unseen", 3, func(f *facts) {
 			f.onNode().Data.Written, f.Members[1].Err, f.Members[2].Err = time.Time{}, etcd.ErrExpired, etcd.ErrExpired

@@ -23,7 +23,7 @@ type node struct {
 	otherCA, damaged          bool
 }
 
-// world derives what node0 sees from the truth, through etcd's own verdict.
+// world derives what node0 sees from the truth, through [etcd.Observe].
 type world struct {
 	nodes     []node
 	restarted bool // the members have started since, so one without a quorum answers nobody
@@ -136,7 +136,7 @@ func (w world) observe(t *testing.T) *facts {
 	return f
 }
 
-func words(v etcd.Verdict) string {
+func words(v Verdict) string {
 	return strings.Join(slices.Concat([]string{v.Summary}, v.Reasons, []string{"Fix: " + allWays(v)}), "\n")
 }
 
@@ -268,7 +268,7 @@ func TestFindingsAgree(t *testing.T) {
 				t.Errorf("%s, %+v: %+v", name, trouble.node, all)
 			}
 			slices.Reverse(backward)
-			if got, want := words(evaluate(*f, backward).Verdict(f.Verdict)), words(f.judge()); got != want {
+			if got, want := words(evaluate(factsOf(f.Observation), backward).Verdict(f.Tally)), words(f.judge()); got != want {
 				t.Errorf("%s, in the other order:\n%s\nwant\n%s", name, got, want)
 			}
 		}

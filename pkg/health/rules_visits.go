@@ -21,11 +21,11 @@ type view struct {
 
 // evaluateVisits judges what several nodes have observed. The node that sees most decides on the quorum, and the node
 // of a member that fails on the cause.
-func evaluateVisits(o *Observation, checks []rule) (all Findings) {
+func evaluateVisits(widest facts, checks []rule) (all Findings) {
 	var views []view
-	for _, visit := range o.Visits {
+	for _, visit := range widest.Visits {
 		if visit.Seen.Known() {
-			views = append(views, viewFrom(visit, o))
+			views = append(views, viewFrom(visit, widest))
 		} else {
 			all = append(all, unvisited(visit))
 		}
@@ -39,16 +39,16 @@ func evaluateVisits(o *Observation, checks []rule) (all Findings) {
 	if !slices.ContainsFunc(all, func(f Finding) bool { return f.rule.id == split || f.rule.id == empty }) {
 		all = append(all, strangers(views)...)
 	}
-	return facts{o}.reconcile(append(all, facts{o}.find(checks)...))
+	return widest.reconcile(append(all, widest.find(checks)...))
 }
 
-func viewFrom(visit Visit, widest *Observation) view {
-	v := view{facts: facts{new(*visit.Seen.Value)}, node: visit.Name()}
+func viewFrom(visit Visit, widest facts) view {
+	v := view{facts: factsOf(new(*visit.Seen.Value)), node: visit.Name()}
 	v.Visits = widest.Visits
 	v.learnQuorum(widest)
 	for _, found := range evaluate(v.facts, allRules()) {
 		found.offer(v.placed(found))
-		if found.rule.id == "etcd" {
+		if found.rule.scope == ofRaft {
 			v.main = found
 		} else {
 			v.rest = append(v.rest, found)
@@ -59,12 +59,12 @@ func viewFrom(visit Visit, widest *Observation) view {
 
 // learnQuorum gives a node that sees no quorum the verdict of one that sees more. By itself, a node that is cut off
 // would advise a recovery, which loses the writes of the others.
-func (v view) learnQuorum(widest *Observation) {
+func (v *view) learnQuorum(widest facts) {
 	at := slices.IndexFunc(widest.Members, v.isOwn)
-	if v.hasQuorum() || at < 0 && widest.Verdict.Voters < 2 { // a member that has started empty knows no others
+	if v.hasQuorum() || at < 0 && widest.Tally.Voters < 2 { // a member that has started empty knows no others
 		return
 	}
-	v.Verdict, v.Members = widest.Verdict, slices.Clone(v.Members)
+	v.lead, v.Tally, v.Members = widest.lead, widest.Tally, slices.Clone(v.Members)
 	for i, m := range v.Members {
 		if at >= 0 && m.Source == v.Own {
 			v.Members[i].Member = cmp.Or(m.Member, widest.Members[at].Member)
@@ -72,17 +72,18 @@ func (v view) learnQuorum(widest *Observation) {
 	}
 	unusable := "etcd works, but can't be used from " + v.node
 	switch {
-	case v.Node == nil && v.hasQuorum() && v.Verdict.Level != etcd.LevelCritical: // it has an API server, and no member
-		v.Verdict.Level, v.Verdict.State, v.Verdict.Summary, v.Verdict.Topic = etcd.LevelCritical, etcd.AtRisk, unusable, etcd.TopicOther
-		v.Verdict.Fix = advice.ReachFromAPIServer().Text(siteOf(v.Observation))
-	case v.Verdict.Level == etcd.LevelOK:
-		v.Verdict.Level, v.Verdict.State, v.Verdict.Summary = etcd.LevelWarning, etcd.Degraded, unusable
+	case v.Node == nil && v.hasQuorum() && v.lead.Level != etcd.LevelCritical: // it has an API server, and no member
+		v.lead.Level, v.lead.State, v.lead.Text, v.lead.rule = etcd.LevelCritical, etcd.AtRisk, unusable, rule{}
+		v.lead.action = advice.ReachFromAPIServer()
+	case v.lead.Level == etcd.LevelOK:
+		v.lead.Level, v.lead.State, v.lead.Text = etcd.LevelWarning, etcd.Degraded, unusable
 	}
 }
 
 // isOwn reports whether a member in the view of another node is that of this one.
 func (f facts) isOwn(m etcd.MemberView) bool {
-	return m.Name == f.Own || f.Node != nil && unstarted(m) && slices.Equal(m.Member.PeerURLs, f.Node.Pods[0].PeerURLs)
+	joinsHere := f.Node != nil && m.Unstarted() && slices.Equal(m.Member.PeerURLs, f.Node.Pods[0].PeerURLs)
+	return m.Name == f.Own || joinsHere
 }
 
 // visited reports whether --ssh has a result from a member's node, so that looking there shows nothing new.
@@ -94,24 +95,24 @@ func (f facts) visited(m etcd.MemberView) bool {
 }
 
 // advisesRecovery reports whether the node's own fault leads to a recovery, which starting another member may spare.
-func (v view) advisesRecovery() bool {
+func (v *view) advisesRecovery() bool {
 	return v.hasCause() && !v.hasQuorum() && (v.main.needsData || replacesData(v.main.Fix))
 }
 
-func (v view) isDown() bool {
+func (v *view) isDown() bool {
 	_, down := v.ownDown()
 	return down
 }
 
 // hasCause reports whether the node's member fails by itself, and not for lack of the others.
-func (v view) hasCause() bool {
+func (v *view) hasCause() bool {
 	own, down := v.ownDown()
 	_, faulty := v.ownFault()
 	return faulty || down && own.Status == nil && v.Node.Process.PID == 0
 }
 
 // placed returns the ways of a finding, each with the node that it calls "this node".
-func (v view) placed(found Finding) (ways []command.Text) {
+func (v *view) placed(found Finding) (ways []command.Text) {
 	place := "seen from"
 	if found.rule.scope == ofNode || v.hasCause() {
 		place = "on"
@@ -211,7 +212,7 @@ func uncheckedOnNodes(o *Observation) []string {
 	for _, visit := range o.Visits {
 		if seen := visit.Seen.Value; seen != nil {
 			said.Add(visit.Name(), Unchecked(seen)...)
-			left = those(left, func(m etcd.MemberView) bool { return !facts{seen}.isOwn(m) && m.Node != visit.Name() })
+			left = those(left, func(m etcd.MemberView) bool { return !facts{Observation: seen}.isOwn(m) && m.Node != visit.Name() })
 		}
 	}
 	notes := said.Lines()

@@ -50,7 +50,7 @@ func TestSeveralNodesGetOneVerdict(t *testing.T) {
 		state       etcd.State
 		says, never string
 	}{
-		"well":        {[...]Visit{visit(0), visit(1), visit(2)}, etcd.Healthy, "fine", "node"},
+		"well":        {[...]Visit{visit(0), visit(1), visit(2)}, etcd.Healthy, "3 of 3 members", "Fix: ."},
 		"no login":    {[...]Visit{visit(0), visit(1), away}, etcd.Attention, "root@node2 was not checked: no route.*ssh -t root@node2", "replace"},
 		"off":         {[...]Visit{visit(0, 2), visit(1, 2), away}, etcd.Degraded, "no route.*start etcd on node2", "recover"},
 		"full":        {[...]Visit{visit(0, 2), visit(1, 2), rulesWith(visit(2, 2), full)}, etcd.Degraded, "Fix: on node2: free space", "status"},
@@ -80,7 +80,7 @@ func TestSeveralNodesGetOneVerdict(t *testing.T) {
 		for first := range test.visits {
 			o := *test.visits[0].Seen.Value
 			o.Visits = slices.Concat(test.visits[first:], test.visits[:first])
-			v := Evaluate(&o).Verdict(o.Verdict)
+			v := Evaluate(&o).Verdict(o.Tally)
 			if v.State != test.state || !regexp.MustCompile("(?s)"+test.says).MatchString(words(v)) || regexp.MustCompile(test.never).MatchString(words(v)) {
 				t.Errorf("%s, from node%d on: %s: %s", name, first, v.State, words(v))
 			}

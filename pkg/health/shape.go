@@ -113,7 +113,7 @@ func judgeVoters(f *Facts, _ Limits, o *outcome) {
 	switch {
 	case n == 0:
 		o.unknown("", noList)
-	case f.Overview.Disagree:
+	case f.observed().Disagree:
 		o.unknown("", "the members have different member lists")
 	case n == 1:
 		o.info("1 voter: any failure stops etcd")
@@ -142,7 +142,7 @@ func removeOne(voters []Member) command.Command {
 }
 
 func judgeMargin(f *Facts, _ Limits, o *outcome) {
-	v := f.Overview.Verdict
+	v := f.observed().Tally
 	if v.Voters == 0 || v.HasQuorum == nil {
 		o.unknown("", "no linearizable read came back, nor failed for good")
 		return
@@ -173,7 +173,7 @@ func judgeMargin(f *Facts, _ Limits, o *outcome) {
 	switch margin := v.Healthy - v.Quorum; {
 	case !*v.HasQuorum:
 		o.critical("quorum is lost: writes are refused")
-		o.fix("%s", etcd.RegainQuorum(f.Overview.Members))
+		o.fix("%s", etcd.RegainQuorum(f.observed().Members))
 	case notAsked > 0 && v.Healthy+notAsked == v.Voters: // the margin is not known, and no member is known to be down
 	case margin < 0:
 		o.warn("there is quorum, but from here only %s can be seen healthy", etcd.Count(v.Healthy, "voter"))
@@ -213,7 +213,7 @@ func judgeUnstarted(f *Facts, _ Limits, o *outcome) {
 			o.warn("learner %s never started", m.View.Member.ID)
 		}
 		if m.View.Member.Name == "" {
-			o.fix("show how to start it (NAME is its node): %s; if it is not needed, remove it: %s", m.View.AddCommand(), command.New(command.Cluster, "member", "remove", m.View.Argument()))
+			o.advise(advice.StartAdded(m.View))
 		}
 	}
 	o.ok("all %d have started", len(listed))

@@ -20,7 +20,7 @@ func judgeOrphans(f *Facts, _ Limits, o *outcome) {
 		o.unknown("", noList)
 		return
 	}
-	spare := f.Overview.Verdict.CanLose
+	spare := f.observed().Tally.CanLose
 	for _, m := range f.Members {
 		switch {
 		case m.View.Member == nil:

@@ -75,7 +75,7 @@ func spaceLimits() []Limit {
 	return []Limit{
 		{"db-quota-info", 0.65, Share, "H21", Info, openShift},
 		{"db-quota", 0.75, Share, "H21", Warning, openShift},
-		{"db-quota-critical", 0.85, Share, "H21", Critical, openShift},
+		{"db-quota-critical", etcd.NearlyFull, Share, "H21", Critical, openShift},
 		{"db-growth-horizon", 4 * 3600, Duration, "H22", Warning, etcdMixin + "etcdExcessiveDatabaseGrowth"},
 		{"db-growth-sample", 60, Duration, "H22", Warning, "ours"},
 		{"db-growth-least", MiB, Bytes, "H22", Warning, "ours"},
@@ -117,7 +117,7 @@ func (f *Facts) alarms() map[string][]string {
 			raised[alarm] = append(raised[alarm], m.Name())
 		}
 	}
-	for _, alarm := range f.Overview.Alarms {
+	for _, alarm := range f.observed().Alarms {
 		by := "member " + alarm.MemberID.String() + ", which is no longer in the cluster"
 		switch {
 		case alarm.MemberID == 0:

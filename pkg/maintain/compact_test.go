@@ -21,7 +21,7 @@ func TestPlanCompact(t *testing.T) {
 	kubernetes.Kubernetes = true
 	corrupt, lost := facts, facts
 	corrupt.Overview.Alarms = []etcd.Alarm{{Type: Corrupt}}
-	lost.Overview.Verdict.HasQuorum = nil
+	lost.Overview.Tally.HasQuorum = nil
 	timed := kubernetes
 	timed.Moment = &Moment{Revision: 500}
 	for _, test := range []struct {
@@ -143,7 +143,7 @@ func TestPlanDisarm(t *testing.T) {
 		}},
 		{name: "no quorum", alarms: 1, refuses: "there is no quorum", change: func(o *etcd.Overview) {
 			noSpace(1)(o)
-			o.Verdict.HasQuorum = new(false)
+			o.Tally.HasQuorum = new(false)
 		}},
 		{name: "CORRUPT", kept: 1, refuses: "disarming it repairs nothing", change: func(o *etcd.Overview) { o.Alarms = []etcd.Alarm{{Type: Corrupt}} }},
 		{name: "CORRUPT, by force", kept: 1, options: DisarmOptions{Force: true}, refuses: "disarming it repairs nothing", change: func(o *etcd.Overview) { o.Members[0].Alarms = []string{Corrupt} }},

@@ -185,7 +185,7 @@ var acceptOutage = command.Textf("if you can accept that outage: %s", rerun.Over
 
 // margin refuses if etcd would have no quorum while a member pauses.
 func (p *planner) margin() {
-	voters := p.facts.Overview.Verdict.Voters
+	voters := p.facts.Overview.Tally.Voters
 	switch {
 	case p.options.Force || voters > 2:
 	case isFull(p.facts.Overview): // it takes no writes anyway
@@ -258,7 +258,7 @@ func (p *planner) warnOfBackup() {
 // moveLeader moves the leadership away before the leader is defragmented.
 func (p *planner) moveLeader() {
 	last := len(p.plan.Steps) - 1
-	if last < 0 || !p.plan.Steps[last].Leader || p.facts.Overview.Verdict.Voters < 2 {
+	if last < 0 || !p.plan.Steps[last].Leader || p.facts.Overview.Tally.Voters < 2 {
 		return
 	}
 	own := p.plan.Steps[last]

@@ -33,14 +33,14 @@ func calm() DefragFacts {
 			},
 		})
 	}
-	f.Overview.Verdict = etcd.Verdict{Voters: 3, Healthy: 3, Quorum: 2, HasQuorum: new(true)}
+	f.Overview.Tally = etcd.Tally{Voters: 3, Healthy: 3, Quorum: 2, HasQuorum: new(true)}
 	return f
 }
 
 // alone removes all members but a.
 func (f *DefragFacts) alone() {
 	f.Overview.Members = f.Overview.Members[:1]
-	f.Overview.Verdict.Voters = 1
+	f.Overview.Tally.Voters = 1
 }
 
 func (f *DefragFacts) addLearner(change func(*etcd.MemberView)) {
@@ -173,15 +173,15 @@ func TestPlanDefrag(t *testing.T) {
 		{name: "a leader of an earlier term is none", steps: "c a b>a b", change: func(f *DefragFacts) {
 			f.Overview.Members[1].Status.Leader, f.Overview.Members[1].Status.RaftTerm = 2, 3
 		}},
-		{name: "no quorum", steps: "b c a>b a", refuses: "no quorum", change: func(f *DefragFacts) { f.Overview.Verdict.HasQuorum = new(false) }},
-		{name: "quorum not known", steps: "b c a>b a", refuses: "no quorum", change: func(f *DefragFacts) { f.Overview.Verdict.HasQuorum = nil }},
+		{name: "no quorum", steps: "b c a>b a", refuses: "no quorum", change: func(f *DefragFacts) { f.Overview.Tally.HasQuorum = new(false) }},
+		{name: "quorum not known", steps: "b c a>b a", refuses: "no quorum", change: func(f *DefragFacts) { f.Overview.Tally.HasQuorum = nil }},
 		{name: "they disagree", steps: "b c a>b a", refuses: "disagree", change: func(f *DefragFacts) { f.Overview.Disagree = true }},
 		{name: "alone", steps: "a", refuses: "doesn't answer for about 10s", instead: "--overrule outage",
 			warns: "while a is defragmented, requests to it fail", change: (*DefragFacts).alone},
 		{name: "alone by force", options: DefragOptions{Force: true, Speed: 1 << 40}, steps: "a", change: (*DefragFacts).alone},
 		{name: "two voters", options: DefragOptions{Speed: 1 << 40}, steps: "b a>b a", refuses: "2 voters have no quorum while one pauses",
 			instead: "--overrule outage", change: func(f *DefragFacts) {
-				f.Overview.Members, f.Overview.Verdict.Voters = f.Overview.Members[:2], 2
+				f.Overview.Members, f.Overview.Tally.Voters = f.Overview.Members[:2], 2
 			}},
 		{name: "3.5.5", steps: "b c a>b a", refuses: "b runs etcd 3.5.5", instead: "upgrade etcd", change: func(f *DefragFacts) { f.Overview.Members[1].Status.Version = "3.5.5" }},
 		{name: "3.4", steps: "b c a>b a", refuses: "b runs etcd 3.4.34", change: func(f *DefragFacts) { f.Overview.Members[1].Status.Version = "3.4.34" }},

@@ -66,7 +66,7 @@ func (d *defrag) defragment(ctx context.Context, i int, step DefragStep, overvie
 		return withNext(fmt.Errorf("%w: %s can't be reached", ErrUnready, step.Member), seeDown)
 	}
 	other, through := d.members.voter(overview, step.ID)
-	if other == nil && overview.Verdict.Voters > 1 {
+	if other == nil && overview.Tally.Voters > 1 {
 		return withNext(fmt.Errorf("%w: no other member can be reached, to check the cluster meanwhile", ErrUnready), seeDown)
 	}
 	if _, slow := other.(etcd.EtcdctlControl); slow { // starting etcdctl takes longer than the stalls that are measured

@@ -29,7 +29,6 @@ const (
 
 // Shares of the quota.
 const (
-	nearlyFull = 0.85 // as in the verdict of package etcd
 	mostlyFree = 0.6  // with less in use, it doesn't matter how much of that is history
 	roomy      = 0.8  // a fix must bring the database below this
 	mostlyLive = 0.65 // with more live data, a fix that frees the rest doesn't last
@@ -54,7 +53,7 @@ func Alarmed(o etcd.Overview) bool {
 
 func causeOf(m etcd.MemberView, alarm bool, contents *Contents) Fullness {
 	inUse, quota := m.Status.DBSizeInUse, float64(m.Quota)
-	full := m.Quota > 0 && float64(m.Status.DBSize) > nearlyFull*quota
+	full := m.Quota > 0 && float64(m.Status.DBSize) > etcd.NearlyFull*quota
 	switch {
 	case !full && !alarm:
 		return NotFull

@@ -128,7 +128,7 @@ func isLearner(view etcd.MemberView) bool {
 
 // hasQuorum is false also if too few members answered to tell.
 func hasQuorum(overview etcd.Overview) bool {
-	return overview.Verdict.HasQuorum != nil && *overview.Verdict.HasQuorum
+	return overview.Tally.QuorumWorks()
 }
 
 // orDefault replaces a duration that is not set.

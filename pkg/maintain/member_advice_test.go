@@ -34,7 +34,7 @@ func TestWithoutAQuorumNoAdviceChangesMembers(t *testing.T) {
 		lost.Members[i].Healthy = false
 	}
 	lost.Members[1].Status, lost.Members[2].Status = nil, nil
-	lost.Verdict = etcd.Verdict{Voters: 3, Quorum: 2, HasQuorum: new(false)}
+	lost.Tally = etcd.Tally{Voters: 3, Quorum: 2, HasQuorum: new(false)}
 	for _, view := range lost.Members {
 		with := NewMember{Name: view.Name, PeerURLs: []string{"http://" + view.Name + ":2380"}}
 		for _, plan := range []MemberPlan{PlanAdd(lost, with), planRemove(lost, view), PlanReplace(lost, view, ReplaceOptions{With: with})} {

@@ -10,10 +10,9 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Actions of a MemberPlan, besides ActionMove.
@@ -269,11 +268,11 @@ func (p *memberPlanner) done() MemberPlan {
 // steady refuses if there is no quorum to agree on a change, or if the member list is uncertain.
 func (p *memberPlanner) steady() {
 	leader := namedLeader(p.overview)
-	switch has := p.overview.Verdict.HasQuorum; {
+	switch has := p.overview.Tally.HasQuorum; {
 	case p.overview.Disagree:
 		p.refuse(seeHealth, "the members disagree about the member list")
 	case slices.ContainsFunc(p.overview.Members, etcd.MemberView.IsProxy):
-		p.refuse(p.overview.Verdict.Fix, "the member list is unknown: %v", etcd.ErrProxy)
+		p.refuse(etcd.PastProxy(), "the member list is unknown: %v", etcd.ErrProxy)
 	case len(p.list) == 0:
 		p.refuse(seeHealth, "the member list is unknown: no member could be asked")
 	case has == nil:

@@ -15,7 +15,7 @@ import (
 // cast returns a cluster of n voters named a, b, c, … with the IDs 1, 2, 3, …, on nodes node-a, …;
 // a leads.
 func cast(n int) *etcd.Overview {
-	o := &etcd.Overview{Verdict: etcd.Verdict{HasQuorum: new(true)}}
+	o := &etcd.Overview{Tally: etcd.Tally{HasQuorum: new(true)}}
 	for i := range n {
 		id, name := etcd.ID(i+1), string(rune('a'+i))
 		o.Members = append(o.Members, etcd.MemberView{
@@ -118,11 +118,12 @@ func TestMemberPlans(t *testing.T) {
 		{name: "it is there as a voter, and can't reach the only one", n: 2, change: func(o *etcd.Overview) {
 			hidden(o)
 			fell(o, 1)
-			o.Members[1].Member.Learner, o.Verdict.HasQuorum = false, new(false)
+			o.Members[1].Member.Learner, o.Tally.HasQuorum = false, new(false)
 		}, plan: add(NewMember{Name: "b", PeerURLs: []string{peerOf(1)}, Voter: true}), refuses: "quorum is lost, and b can't join", instead: "status --on-node"},
 		{name: "it is there, and waits", n: 4, change: func(o *etcd.Overview) { learns(o); o.Members[3].Member.Name = "" }, plan: add(d)},
-		{name: "it is there, and quorum is lost without it", n: 2, change: func(o *etcd.Overview) { fell(o, 1); o.Members[1].Member.Name = ""; o.Verdict.HasQuorum = new(false) },
-			plan: add(NewMember{Name: "b", PeerURLs: []string{peerOf(1)}, Voter: true})},
+		{name: "it is there, and quorum is lost without it", n: 2,
+			change: func(o *etcd.Overview) { fell(o, 1); o.Members[1].Member.Name = ""; o.Tally.HasQuorum = new(false) },
+			plan:   add(NewMember{Name: "b", PeerURLs: []string{peerOf(1)}, Voter: true})},
 		{name: "it is there, as a voter", n: 4, change: func(o *etcd.Overview) { o.Members[3].Member.Name = "" }, plan: add(d), refuses: "is the peer URL of 4"},
 
 		{name: "a learner in step", n: 4, change: learns, plan: of(PlanPromote, "d"), steps: "promote learner d to a voter", after: "4 voters, quorum 3, 4 healthy: can lose 1", warns: "4 voters are no safer than 3"},
@@ -174,9 +175,9 @@ func TestMemberPlans(t *testing.T) {
 		{name: "one of two lost ones, with old servers", n: 5, change: func(o *etcd.Overview) { fell(o, 2, 3); o.Members[0].Status.Version = "3.6.10" }, plan: replace("c", ReplaceOptions{With: again}),
 			refuses: "takes no new member while any voter is down"},
 
-		{name: "quorum lost", change: func(o *etcd.Overview) { fell(o, 1, 2); o.Verdict.HasQuorum = new(false) }, plan: of(planRemove, "c"),
+		{name: "quorum lost", change: func(o *etcd.Overview) { fell(o, 1, 2); o.Tally.HasQuorum = new(false) }, plan: of(planRemove, "c"),
 			refuses: "quorum is lost", instead: "kubectl etcd recover --ssh root@10.0.0.1,"},
-		{name: "quorum not seen", change: func(o *etcd.Overview) { o.Verdict.HasQuorum = nil }, plan: add(d), refuses: "it is unknown whether there is quorum"},
+		{name: "quorum not seen", change: func(o *etcd.Overview) { o.Tally.HasQuorum = nil }, plan: add(d), refuses: "it is unknown whether there is quorum"},
 		{name: "two lists", change: func(o *etcd.Overview) { o.Disagree = true }, plan: add(d), refuses: "disagree"},
 		{name: "the leader is not reached", change: func(o *etcd.Overview) { fell(o, 0) }, plan: add(d), refuses: "there is no clear leader"},
 		{name: "the number of voters", n: 7, plan: add(NewMember{Name: "h", PeerURLs: []string{peerOf(7)}, Voter: true}), steps: "add h as a voter, at https://10.0.0.8:2380", warns: "8 voters are no safer than 7"},

@@ -15,9 +15,6 @@ type Quota struct {
 	From  string // what has told us, such as "the manifest of node0"; empty if it is only assumed
 }
 
-// tight is the share of the quota from which status warns.
-const tight = 0.85
-
 // Limit returns the quota in bytes; it is negative if there is none.
 func (q Quota) Limit() int64 { return cmp.Or(q.Bytes, etcd.DefaultQuota) }
 
@@ -34,7 +31,7 @@ func (q Quota) Holds(size int64) bool { return q.Limit() < 0 || size < q.Limit()
 
 // Tight reports whether a database of this size is full, or soon will be.
 func (q Quota) Tight(size int64) bool {
-	return q.Limit() > 0 && float64(size) > tight*float64(q.Limit())
+	return q.Limit() > 0 && float64(size) > etcd.NearlyFull*float64(q.Limit())
 }
 
 // Describe returns the size and its share of the quota, and how we know that quota.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
 // Level says how urgent a change is.
@@ -50,7 +51,7 @@ type Options struct {
 	// FewEntries is the snapshot-count below which snapshots cost more than they save. Default
 	// 1000.
 	FewEntries int64
-	// FullDB is the share of the quota at or above which there is a warning. Default 0.85.
+	// FullDB is the share of the quota at or above which there is a warning. Default [etcd.NearlyFull].
 	FullDB float64
 	// Usual is the timing that the distribution has chosen. It stays, unless it is too short.
 	Usual Timing
@@ -61,7 +62,7 @@ func (o Options) withDefaults() Options {
 		LongElection: cmp.Or(o.LongElection, 5*time.Second),
 		SlowFsync:    cmp.Or(o.SlowFsync, 100*time.Millisecond),
 		FewEntries:   cmp.Or(o.FewEntries, 1000),
-		FullDB:       cmp.Or(o.FullDB, 0.85),
+		FullDB:       cmp.Or(o.FullDB, etcd.NearlyFull),
 		Usual:        o.Usual,
 	}
 }

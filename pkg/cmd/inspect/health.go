@@ -75,7 +75,7 @@ type clusterHealth struct {
 	health.Report
 	Notes []string `json:"notes,omitempty"`
 
-	verdict etcd.Verdict // that of status
+	verdict health.Verdict // that of status
 }
 
 // NewHealthCommand builds "kubectl etcd health".
@@ -249,7 +249,7 @@ func (o *healthOptions) measure(ctx context.Context, c *connect.Cluster, config 
 	}
 	seen := observed(&o.Target, c, found)
 	seen.Refused = failure(o.Session, err)
-	if found.Overview.Verdict.State == etcd.Unknown {
+	if health.VerdictOf(found.Observation.Overview).State == etcd.Unknown {
 		err := c.Obstacle(ctx, o.Timeout)
 		seen.Obstacle, seen.NeedsLogin = failure(o.Session, err), errors.Is(err, etcd.ErrLogin)
 	}
@@ -295,7 +295,7 @@ func (o *healthOptions) judge(c health.RecordedCluster) clusterHealth {
 	report.Alternatives = advice.WithFlags(report.Alternatives, flags)
 	return clusterHealth{
 		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Way: connect.Transport(c.Way),
-		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(found), health.Unchecked(seen)), verdict: health.Evaluate(seen).Verdict(seen.Verdict),
+		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(found), health.Unchecked(seen)), verdict: health.Evaluate(seen).Verdict(seen.Tally),
 	}
 }
 

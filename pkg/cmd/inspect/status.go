@@ -84,8 +84,9 @@ type clusterStatus struct {
 	Owner     string            `json:"owner,omitempty"`
 	Way       connect.Transport `json:"way"` // "direct", "port-forward", "exec", "on-node", "relay", "helper", "ssh"
 	etcd.Overview
-	Spread time.Duration `json:"spread"` // between the first and the last member's answer
-	Notes  []string      `json:"notes,omitempty"`
+	Verdict health.Verdict `json:"verdict"`
+	Spread  time.Duration  `json:"spread"` // between the first and the last member's answer
+	Notes   []string       `json:"notes,omitempty"`
 	// Backups are the continuous backups. There is none if that can't be looked up, as with most --endpoints.
 	Backups []agent.Backup `json:"backups,omitempty"`
 	// NewestSnapshot is one that k3s or RKE2 has taken by itself. It is only looked for if there is no agent.
@@ -252,11 +253,10 @@ func hasAgent(backups []agent.Backup) bool {
 
 func (o *statusOptions) judge(c health.RecordedCluster, backups []agent.Backup, jobs []health.BackupJob) clusterStatus {
 	seen, flags := c.Facts.Observation, hintFlags(o.Session, c)
-	overview := seen.Overview
-	overview.Verdict = health.Evaluate(seen).Verdict(overview.Verdict)
-	overview.Verdict.Fix = overview.Verdict.Fix.With(flags)
-	overview.Verdict.Alternatives = advice.WithFlags(overview.Verdict.Alternatives, flags)
-	status := newClusterStatus(c, overview)
+	status := newClusterStatus(c, seen.Overview)
+	status.Verdict = health.Evaluate(seen).Verdict(seen.Tally)
+	status.Verdict.Fix = status.Verdict.Fix.With(flags)
+	status.Verdict.Alternatives = advice.WithFlags(status.Verdict.Alternatives, flags)
 	status.Notes, status.Backups = slices.Concat(c.Notes, health.Unchecked(seen)), backups
 	if own := c.Facts.Snapshots.Value; len(own.Snapshots) > 0 && !hasAgent(backups) {
 		status.own, status.NewestSnapshot = own, &own.Snapshots[0]
@@ -274,10 +274,10 @@ func withPodless(clusters []clusterStatus, podless []discover.Podless) []cluster
 			clusters[0].Notes = append(slices.Clip(clusters[0].Notes), fmt.Sprintf("%s; %s", p, p.Fix()))
 			continue
 		}
-		clusters = append(clusters, clusterStatus{Cluster: p.Name, Namespace: clusters[0].Namespace, Way: clusters[0].Way, Overview: etcd.Overview{
-			At: clusters[0].At, Members: []etcd.MemberView{},
-			Verdict: etcd.Verdict{Level: etcd.LevelCritical, State: etcd.Unknown, Summary: p.String(), Fix: p.Fix()},
-		}})
+		clusters = append(clusters, clusterStatus{Cluster: p.Name, Namespace: clusters[0].Namespace, Way: clusters[0].Way,
+			Overview: etcd.Overview{At: clusters[0].At, Members: []etcd.MemberView{}},
+			Verdict:  health.Verdict{Level: etcd.LevelCritical, State: etcd.Unknown, Summary: p.String(), Fix: p.Fix()},
+		})
 	}
 	return clusters
 }

@@ -24,14 +24,14 @@ import (
 )
 
 func healthyStatus() clusterStatus {
-	o := etcd.Overview{At: clitest.Noon, Verdict: etcd.Verdict{
-		Level: etcd.LevelOK, State: etcd.Healthy, Summary: "3 of 3 members, leader node0; 1 more can fail", Voters: 3, Healthy: 3, Quorum: 2, CanLose: new(1),
-	}}
+	o := etcd.Overview{At: clitest.Noon, Tally: etcd.Tally{Voters: 3, Healthy: 3, Quorum: 2, CanLose: new(1)}}
 	for i := range 3 {
 		o.Members = append(o.Members, clitest.KubeadmMember(i))
 	}
 	r := &connect.Cluster{Cluster: discover.Cluster{Name: "main", Namespace: "kube-system", Distro: "kubeadm", Owner: discover.Owner{Kind: "kubeadm"}}, Transport: connect.PortForward}
-	return newClusterStatus(observed(&cli.Target{Session: &cli.Session{}}, r, health.Facts{}), o)
+	c := newClusterStatus(observed(&cli.Target{Session: &cli.Session{}}, r, health.Facts{}), o)
+	c.Verdict = health.Verdict{Level: etcd.LevelOK, State: etcd.Healthy, Summary: "3 of 3 members, leader node0; 1 more can fail", Tally: o.Tally}
+	return c
 }
 
 // brokenStatus: node1 lags with an alarm, node2 is down, a learner was never started.
@@ -45,8 +45,8 @@ func brokenStatus() clusterStatus {
 	c.Members[2].Error = "tunnel to kube-system/etcd-node2:2379: connection refused: the kubelet of node2 does not answer"
 	c.Members = append(c.Members, etcd.MemberView{Name: "(unstarted)", Member: &etcd.Member{ID: 0xabc, PeerURLs: []string{"https://10.0.0.13:2380"}}})
 	c.Spread = 200 * time.Millisecond
-	c.Verdict = etcd.Verdict{
-		Level: etcd.LevelCritical, State: etcd.ReadOnly, Summary: "the database is full (node1 at 108% of its quota)", CanLose: new(0),
+	c.Verdict = health.Verdict{
+		Level: etcd.LevelCritical, State: etcd.ReadOnly, Summary: "the database is full (node1 at 108% of its quota)", Tally: etcd.Tally{CanLose: new(0)},
 		Fix:     command.Textf("%s", command.New(command.Cluster, "defrag")),
 		Reasons: []string{"node2 is down", "member (unstarted) was added but never started"},
 	}

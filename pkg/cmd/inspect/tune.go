@@ -164,14 +164,14 @@ func (o *tuneOptions) advise(ctx context.Context, allowed bool, show func([]tune
 func (o *tuneOptions) measure(ctx context.Context, c *connect.Cluster) tuneReport {
 	found, collected := collect.Tune(ctx, c, o.sample, o.Timeout, o.Log)
 	judge := newTuneReport
-	if system := collect.Recognise(ctx, c, collected.Overview, o.Timeout); system.Known() {
+	if system := collect.Recognise(ctx, c, collected.Observation.Overview, o.Timeout); system.Known() {
 		judge = func(f tune.Facts) tuneReport { return newOwnersReport(f, system) }
 	}
 	if judge(found).Undecided {
 		found = o.withLimits(ctx, found, collect.NewProbes(c, collected), judge)
 	}
 	report := judge(found)
-	report.overview = collected.Overview
+	report.overview = collected.Observation.Overview
 	for _, m := range c.Members {
 		if m.Pod != nil && m.Pod.Settings != nil {
 			report.pods = append(report.pods, *m.Pod)

@@ -110,7 +110,7 @@ func TestUpkeepViews(t *testing.T) {
 			}})
 		}},
 		{"disarm-refused-pipe.txt", render.Terminal{}, false, func(s *render.Screen) {
-			o := etcd.Overview{Verdict: etcd.Verdict{HasQuorum: new(true)}, Members: []etcd.MemberView{clitest.KubeadmMember(0)}}
+			o := etcd.Overview{Tally: etcd.Tally{HasQuorum: new(true)}, Members: []etcd.MemberView{clitest.KubeadmMember(0)}}
 			o.Members[0].Alarms, o.Members[0].Status.DBSize = []string{maintain.NoSpace}, 2<<30
 			viewDisarming(s, disarming{Cluster: "main", Plan: maintain.PlanDisarm(o, maintain.DisarmOptions{})})
 		}},

@@ -7,6 +7,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 )
 
@@ -35,8 +36,8 @@ func newMemberListCommand(s *cli.Session) *cobra.Command {
 func readMembers(t *cli.Target, c *connect.Cluster, overview etcd.Overview) (_ memberList, known bool) {
 	list := memberList{
 		Cluster: c.Name, Namespace: c.Namespace, Shape: maintain.ShapeOf(overview),
-		HasQuorum: overview.Verdict.HasQuorum, Members: overview.Members, Notes: c.Notes,
-		Fix: overview.Verdict.Fix.With(t.HintFlagsFor(c.Cluster)),
+		HasQuorum: overview.Tally.HasQuorum, Members: overview.Members, Notes: c.Notes,
+		Fix: health.VerdictOf(overview).Fix.With(t.HintFlagsFor(c.Cluster)),
 	}
 	if overview.Disagree {
 		list.Notes = append(list.Notes, "the members disagree about the member list, or belong to different clusters")

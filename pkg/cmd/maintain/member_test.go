@@ -26,10 +26,10 @@ func TestMemberViews(t *testing.T) {
 	list.Members = append(list.Members,
 		etcd.MemberView{Name: "fed2021b497bea45", Member: &etcd.Member{ID: 0xfed2021b497bea45, PeerURLs: []string{"https://10.0.0.4:2380"}, Learner: true}, Error: "added, but never started"},
 		etcd.MemberView{Name: "etcd-old", Pod: "etcd-old", Node: "old", Error: "it is not in the member list"})
-	overview := etcd.Overview{Members: list.Members, Verdict: etcd.Verdict{HasQuorum: new(true)}}
+	overview := etcd.Overview{Members: list.Members, Tally: etcd.Tally{HasQuorum: new(true)}}
 	list.Shape = maintain.ShapeOf(overview)
 	list.Fix = command.Textf("start etcd on node2, or replace it: %s", command.New(command.Cluster, "member", "replace", "node2"))
-	replaced := membership{Cluster: "main", Plan: maintain.PlanReplace(etcd.Overview{Members: list.Members[:3], Verdict: overview.Verdict}, *dead,
+	replaced := membership{Cluster: "main", Plan: maintain.PlanReplace(etcd.Overview{Members: list.Members[:3], Tally: overview.Tally}, *dead,
 		maintain.ReplaceOptions{With: maintain.NewMember{Name: dead.Member.Name, PeerURLs: dead.Member.PeerURLs}})}
 	stopped := replaced
 	stopped.Report = &maintain.MemberReport{Done: replaced.Plan.Steps[:1], Progress: "done: remove node2; not done: add node2", After: &replaced.Plan.After}

@@ -14,7 +14,7 @@ import (
 func answerOf(name string, healthy int) Answer {
 	found := health.Facts{Kubernetes: &health.Kubernetes{Servers: []health.APIServer{{Node: name}}}}
 	found.Observation = &health.Observation{Own: name, Node: &nodecheck.State{LocalCluster: discover.LocalCluster{MemberName: name}}}
-	found.Observation.Verdict.Healthy = healthy
+	found.Observation.Tally.Healthy = healthy
 	for _, source := range []string{"a", "b"} {
 		view := etcd.MemberView{Source: source, Node: "host of " + name}
 		found.Members = append(found.Members, health.Member{View: view, Settings: health.Known(map[string]string{"read on": name})})
@@ -50,13 +50,14 @@ func TestMergeOfMembersOnLoopback(t *testing.T) {
 				row := etcd.MemberView{Name: name, Member: &etcd.Member{ID: etcd.ID(j + 1), Name: name}, NotAsked: i != j}
 				if i == j {
 					row.Source, row.Status, row.Healthy = name, &etcd.Status{MemberID: row.Member.ID, Leader: 1}, well&(1<<i) != 0
+					row.Read = etcd.ReadPassed
 				}
 				seen.Members = append(seen.Members, row)
 			}
 			answers = append(answers, answer)
 		}
 		for _, visit := range Merge(answers)[0].Facts.Observation.Visits {
-			if v := visit.Seen.Value.Verdict; (v.State == etcd.Healthy) != (well == 0b111) {
+			if v := health.VerdictOf(visit.Seen.Value.Overview); (v.State == etcd.Healthy) != (well == 0b111) {
 				t.Errorf("%03b, on %s: %+v", well, visit.Login, v)
 			}
 		}

@@ -46,7 +46,7 @@ func TestServerThatStartedEmpty(t *testing.T) {
 
 		c := &connect.Cluster{Cluster: discover.Cluster{Distro: test.distro}, Transport: connect.Relay, Members: []*connect.Member{{Source: sources[0]}}}
 		seen := Observer{Cluster: c, Timeout: time.Minute}.Observe(t.Context(), etcd.Observe(t.Context(), sources, time.Minute), health.NeedsCauses)
-		if v := health.Evaluate(seen).Verdict(seen.Verdict); strings.Contains(v.Summary, "started empty") != test.warns {
+		if v := health.Evaluate(seen).Verdict(seen.Tally); strings.Contains(v.Summary, "started empty") != test.warns {
 			t.Errorf("%s: %s (%+v)", name, v.Summary, seen.Founding)
 		}
 	}

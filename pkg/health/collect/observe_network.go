@@ -60,7 +60,7 @@ func listening(ctx context.Context, overview etcd.Overview) map[string]health.Po
 
 // ports tries the ports of the other members. Only a member's machine has to reach them all.
 func (o Observer) ports(ctx context.Context, overview etcd.Overview) map[string]health.Ports {
-	if o.Cluster.Node == nil && o.Cluster.Transport == connect.Direct && overview.Verdict.State == etcd.Down {
+	if o.Cluster.Node == nil && o.Cluster.Transport == connect.Direct && overview.Tally.QuorumLost() {
 		return listening(ctx, overview)
 	}
 	if !o.onLiveNode() || o.Cluster.Node.Remote {

@@ -39,7 +39,7 @@ func obstacles(ctx context.Context, f *health.Observation, works bool) []nodeche
 		return nodecheck.DeadProxy(ctx, host, planned)
 	case works:
 		return nil
-	case f.Verdict.HasQuorum != nil && *f.Verdict.HasQuorum: // the API server's connection is tried
+	case f.Tally.QuorumWorks(): // the API server's connection is tried
 		return nodecheck.Peers(ctx, host, planned)
 	}
 	return append(nodecheck.Peers(ctx, host, planned), nodecheck.Servers(ctx, host)...)

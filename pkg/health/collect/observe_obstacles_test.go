@@ -29,7 +29,7 @@ func TestWrongServersAreAnObstacleWithoutAQuorum(t *testing.T) {
 	}
 	for _, quorum := range []*bool{nil, new(false), new(true)} {
 		f := &health.Observation{Kubeadm: true, Node: &nodecheck.State{Live: true}}
-		f.Node.Manifest, f.Verdict.HasQuorum = filepath.Join(dir, "etcd.yaml"), quorum
+		f.Node.Manifest, f.Tally.HasQuorum = filepath.Join(dir, "etcd.yaml"), quorum
 		found := obstacles(t.Context(), f, false)
 		named := len(found) == 1 && strings.Contains(found[0].Fix, "correct etcd-servers in "+dir)
 		if works := quorum != nil && *quorum; named == works {

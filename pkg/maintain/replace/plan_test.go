@@ -21,7 +21,7 @@ func healthyAt(ports ...int) (overview etcd.Overview) {
 		status := &etcd.Status{MemberID: member.ID, ClusterID: 1, Leader: 1, Version: "3.6.0"}
 		overview.Members = append(overview.Members, etcd.MemberView{Name: member.Name, Member: member, Status: status, Healthy: true})
 	}
-	overview.Verdict.HasQuorum = new(true)
+	overview.Tally.HasQuorum = new(true)
 	return overview
 }
 

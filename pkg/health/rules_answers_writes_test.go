@@ -1,4 +1,4 @@
-package etcd_test
+package health
 
 import (
 	"context"
@@ -84,7 +84,9 @@ func TestEtcdThatSkipsWritesIsNotHealthy(t *testing.T) {
 				member.id, member.list, member.began, member.ignored = list[i].ID, list, time.Now(), ignored
 				sources = append(sources, etcd.Source{Name: list[i].Name, Reader: &member})
 			}
-			if v := etcd.Observe(t.Context(), sources, 5*time.Second).Verdict; v.State != test.want {
+			overview := etcd.Observe(t.Context(), sources, 5*time.Second)
+			wantSameFromVersion1(t, overview)
+			if v := VerdictOf(overview); v.State != test.want {
 				t.Errorf("%s: got %s: %s", name, v.State, v.Summary)
 			}
 		})
