@@ -54,6 +54,7 @@ linters:
             - "**/pkg/distro/*.go"
             - "**/pkg/durable/*.go"
             - "**/pkg/input/*.go"
+            - "**/pkg/logs/*.go"
             - "**/pkg/parallel/*.go"
             - "**/pkg/warning/*.go"
             - "**/pkg/render/*.go"
@@ -69,6 +70,7 @@ linters:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/distro$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/durable$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/input$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/logs$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/parallel$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/warning$
         data:
@@ -96,6 +98,7 @@ linters:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/hashes$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/input$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/logs$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/parallel$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/registry$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/segment$
@@ -121,6 +124,7 @@ linters:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/input$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/node$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/node/files$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/logs$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/parallel$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/registry$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/relay$
@@ -224,6 +228,7 @@ linters:
           files:
             - "**/pkg/backup/*.go"
             - "**/pkg/health/*.go"
+            - "**/pkg/health/evidence/*.go"
             - "**/pkg/maintain/*.go"
             - "**/pkg/render/*.go"
             - "**/pkg/restore/*.go"
