@@ -88,6 +88,7 @@ type Pod struct {
 	LastReason      string    // why the previous container ended, for example "OOMKilled"
 	PriorityClass   string
 	CPURequest      float64 // in cores; 0 if there is none
+	CPULimit        float64 `json:"-"` // the same
 	MemoryLimit     int64   // in bytes; 0 if there is none
 	NodeMemory      int64   // allocatable bytes of the node; 0 if the node could not be read
 	// Liveness is how long etcd may fail to answer before the kubelet restarts it. It is 0 if

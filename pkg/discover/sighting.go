@@ -55,6 +55,7 @@ func describe(row *distroRow, p process) sighting {
 func (p *Pod) addResources(object *corev1.Pod, container *corev1.Container) {
 	p.PriorityClass = object.Spec.PriorityClassName
 	p.CPURequest = container.Resources.Requests.Cpu().AsApproximateFloat64()
+	p.CPULimit = container.Resources.Limits.Cpu().AsApproximateFloat64()
 	p.MemoryLimit = container.Resources.Limits.Memory().Value()
 }
 

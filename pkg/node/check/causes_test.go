@@ -62,7 +62,7 @@ func TestEachCauseIsNamed(t *testing.T) {
 	set := func(flag, value string) func(*State) {
 		return func(s *State) { s.Pods[0].Settings[flag] = discover.Setting{Value: value} }
 	}
-	logs := func(text string) func(*State) { return func(s *State) { s.Log = &Exit{kindOf(text), text} } }
+	logs := func(text string) func(*State) { return func(s *State) { s.Log = &Exit{KindOf(text), text} } }
 	apiLogs := func(text string) func(*State) {
 		return func(s *State) {
 			const over = "2020-01-01T00:00:00Z stderr F unable to transform key\n2020-01-01T00:00:00Z stderr F etcdserver: permission denied\n"

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"io"
 	"io/fs"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/logs"
 )
 
 // Exit is the error in etcd's log that keeps it from working.
@@ -47,9 +47,6 @@ const (
 // emptyLog is in raft's panic if the member has no entry at all.
 const emptyLog = "[lastIndex(0)]"
 
-// plainErrors begin the lines about errors that are not in JSON: those of Go, and of etcd's flags.
-var plainErrors = regexp.MustCompile(`^(panic: |fatal error: |flag provided but not defined|invalid (boolean )?value )`)
-
 // signs are parts of etcd's errors, the most specific first.
 var signs = []struct {
 	kind  Kind
@@ -77,9 +74,6 @@ var signs = []struct {
 	{Damaged, regexp.MustCompile(`(?i)page \d+|page expected|checksum|of the backend is missing|does not match with snapshot|checkInitialHashKV`)},
 }
 
-// criPrefix is what the container runtime puts before each line (kubelet, pkg/logs, parseCRILog).
-var criPrefix = regexp.MustCompile(`^\S+ std(out|err) [FP] `)
-
 // ReadLog returns the error that ended etcd's last run in a log, or nil if there is none. The log may be plain, or in the
 // format of CRI or Docker.
 func ReadLog(log io.Reader) (found *Exit) {
@@ -87,41 +81,22 @@ func ReadLog(log io.Reader) (found *Exit) {
 	lines.Buffer(nil, LogBytes+1)
 	ended := false
 	for lines.Scan() {
-		text, fatal := parseLine(lines.Text())
+		line := logs.Parse(lines.Text())
+		text, fatal := line.String(), line.Level == logs.Fatal
 		switch {
 		case strings.HasPrefix(text, "Running: "), strings.HasPrefix(text, "ready to serve client requests"):
 			found, ended = nil, false
 		case ended: // Go repeats a panic, and then prints its stack
 		case fatal, strings.Contains(text, removed), strings.Contains(text, mismatch):
-			kind := kindOf(text)
+			kind := KindOf(text)
 			found, ended = &Exit{kind, etcd.Shorten(errors.New(text))}, kind != OtherCluster
 		}
 	}
 	return found
 }
 
-func parseLine(line string) (text string, fatal bool) {
-	var entry struct{ Log, Level, Msg, Error string }
-	// In some builds of etcd 3.7, protobuf's errors have a no-break space (google.golang.org/protobuf, internal/errors).
-	line = strings.ReplaceAll(criPrefix.ReplaceAllString(line, ""), "\u00a0", " ")
-	if text, fatal, ok := parseLogrus(line); ok {
-		return text, fatal
-	}
-	if json.Unmarshal([]byte(line), &entry) != nil {
-		return line, plainErrors.MatchString(line)
-	}
-	if entry.Log != "" {
-		return parseLine(strings.TrimSpace(entry.Log))
-	}
-	text = entry.Msg
-	if entry.Error != "" {
-		text += ": " + entry.Error
-	}
-	text = strings.TrimPrefix(text, "discovery failed: ") // etcd says so of every error at its start
-	return text, entry.Level == "fatal" || entry.Level == "panic" || strings.HasPrefix(text, "failed to verify flags")
-}
-
-func kindOf(text string) Kind {
+// KindOf returns what one of etcd's errors is about.
+func KindOf(text string) Kind {
 	for _, sign := range signs {
 		if sign.match.MatchString(text) {
 			return sign.kind
@@ -133,14 +108,20 @@ func kindOf(text string) Kind {
 // longestBackOff is a little more than the kubelet waits before it starts a container again.
 const longestBackOff = 6 * time.Minute
 
-// lastLogs returns the kubelet's logs of the pod. The newest run may not have failed yet, so the one before counts too.
-func lastLogs(root string, pod discover.Pod) []file {
+// podLogs returns the kubelet's logs of the pod, the newest first.
+func podLogs(root string, pod discover.Pod) []file {
 	// The node's name in Kubernetes, which ends the pod's name, may not be its host name.
 	files := newest(filepath.Join(root, "/var/log/pods", pod.Namespace+"_"+pod.Name+"_*", pod.Container, "*.log"))
 	if len(files) == 0 && pod.Manifest == "etcd" {
 		files = slices.DeleteFunc(newest(filepath.Join(root, "/var/log/pods", pod.Namespace+"_etcd-*", pod.Container, "*.log")),
 			func(f file) bool { return strings.Contains(f.path, "_etcd-events-") })
 	}
+	return files
+}
+
+// lastLogs returns the logs of the pod's last run. That may not have failed yet, so the one before counts too.
+func lastLogs(root string, pod discover.Pod) []file {
+	files := podLogs(root, pod)
 	if len(files) > 1 && files[0].ModTime().Sub(files[1].ModTime()) <= longestBackOff {
 		return files[:2]
 	}
@@ -151,7 +132,7 @@ func lastLogs(root string, pod discover.Pod) []file {
 func readLogs(root string, pod discover.Pod) (_ *Exit, latest Run) {
 	logs := lastLogs(root, pod)
 	for i, f := range logs {
-		text := f.tail()
+		text := f.tail(LogBytes)
 		run := readRun(text)
 		latest.Again = latest.Signalled && run.Signalled && filepath.Dir(f.path) == filepath.Dir(logs[0].path)
 		if i == 0 {
@@ -175,7 +156,7 @@ var unknownPeer = regexp.MustCompile(`added new remote peer.*"remote-peer-urls\\
 // Callers returns the peer URLs of up to most members that have called the pod's etcd, which did not know them.
 func Callers(root string, pod discover.Pod, most int) (urls []string) {
 	for _, f := range lastLogs(root, pod) {
-		for _, match := range unknownPeer.FindAllSubmatch(f.tail(), -1) {
+		for _, match := range unknownPeer.FindAllSubmatch(f.tail(LogBytes), -1) {
 			if url := string(match[1]); len(urls) < most && !slices.Contains(urls, url) {
 				urls = append(urls, url)
 			}
@@ -190,13 +171,13 @@ type file struct {
 }
 
 // tail returns as much of the end of a log as it can read.
-func (f file) tail() []byte {
+func (f file) tail(most int64) []byte {
 	log, err := os.Open(f.path)
 	if err != nil {
 		return nil
 	}
 	defer log.Close() //nolint:errcheck // it was only read
-	text, _ := io.ReadAll(io.NewSectionReader(log, max(f.Size()-LogBytes, 0), LogBytes))
+	text, _ := io.ReadAll(io.NewSectionReader(log, max(f.Size()-most, 0), most))
 	return text
 }
 

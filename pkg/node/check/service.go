@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
@@ -95,23 +93,6 @@ func lastExit(journal []byte) *Exit {
 		}
 	}
 	return nil
-}
-
-// logrusLine is the format of k3s, RKE2 and k0s. k0s wraps each line of etcd in one.
-var logrusLine = regexp.MustCompile(`^time="[^"]*" level=(\w+) msg=("(?:[^"\\]|\\.)*")`)
-
-// parseLogrus is parseLine for such a line. ok is false for any other.
-func parseLogrus(line string) (text string, fatal, ok bool) {
-	match := logrusLine.FindStringSubmatch(line)
-	if match == nil {
-		return "", false, false
-	}
-	text, _ = strconv.Unquote(match[2]) // logrus has quoted it
-	if match[1] == "fatal" || match[1] == "panic" {
-		return strings.TrimPrefix(text, "Error: "), true, true
-	}
-	text, fatal = parseLine(text)
-	return text, fatal, true
 }
 
 // start returns the command that starts the service. systemctl would wait for a quorum.

@@ -44,6 +44,7 @@ type State struct {
 	APIServer    *APIServer // nil if none on this node uses this etcd
 	NoAPIServer  bool       // kubeadm's manifest for it is missing, and that of the scheduler is not
 	Unread       []string   // the files that could not be checked, each with the reason
+	History      *History   // nil unless it was asked for
 }
 
 // Process is etcd's process.
