@@ -55,6 +55,11 @@ type Observation struct {
 	Cache        Fact[Cache]
 	Caches       map[string]Fact[Cache] // of each API server, by its node; only health reads them
 
+	// APIReads are by the node of each API server that uses this etcd. The name is empty if only the access leads to it.
+	APIReads map[string]Fact[APIRead]
+	// Evidence is nil unless something is wrong, or it was asked for.
+	Evidence *Evidence
+
 	// Visits are the nodes of --ssh. The fields above are then those of the node that sees most.
 	Visits []Visit
 }
@@ -67,6 +72,7 @@ const (
 	NeedsCauses Needs = 1 << iota // logs, connections, what fills etcd, and the API servers
 	NeedsHashes
 	FreshHashes // Hashes, for which members also read much data
+	NeedsEveryCache
 )
 
 // Cache compares an API server with etcd. It is zero if no API server is known to use this etcd.

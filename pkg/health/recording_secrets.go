@@ -58,6 +58,11 @@ func newHider(secrets []string) *hider {
 	return h
 }
 
+// IsSecret reports whether the value of a flag must not be shown, or was hidden by a recording.
+func IsSecret(name, value string) bool {
+	return strings.HasPrefix(value, "[hidden") || newHider(nil).flag(name, value) != value || userinfo.MatchString(value)
+}
+
 // SecretsIn returns the secrets among variables of the form NAME=VALUE.
 func SecretsIn(environment []string) (secrets []string) {
 	for _, variable := range environment {

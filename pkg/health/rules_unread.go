@@ -30,6 +30,7 @@ func Unchecked(o *Observation) (notes []string) {
 	for _, n := range o.ControlPlane.Value {
 		note("why the API server on "+n.Name+" is not ready", n.Refused.Reason)
 	}
+	notes = append(notes, o.unaskedAPIServers()...)
 	note("whether the cluster has started empty", o.Founding.Reason)
 	note("whether each control plane node has its member", o.ControlPlane.Reason)
 	note("whether the API server's revision fits etcd's", o.Cache.Reason)

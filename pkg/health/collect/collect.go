@@ -2,6 +2,7 @@ package collect
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -36,12 +37,43 @@ func (o Observer) Collect(ctx context.Context, m *Measurement) (found health.Fac
 		sources.Overview = func(context.Context) etcd.Overview { return overview() }
 		found = *health.Collect(ctx, sources)
 	}
-	found.Observation = o.Observe(ctx, overview(), health.NeedsCauses|health.NeedsHashes)
+	found.Observation = o.observeAll(ctx, overview, m != nil)
 	found.System = found.Observation.System
 	if m != nil && m.Keys {
 		found.Observation.Objects = survey()
 	}
 	return found, err
+}
+
+// observeAll is [Observer.Observe] with the API servers and the evidence. Whatever may wait for a dead machine does so at
+// the same time.
+func (o Observer) observeAll(ctx context.Context, overview func() etcd.Overview, measures bool) *health.Observation {
+	var asked sync.WaitGroup
+	var reads map[string]health.Fact[health.APIRead]
+	asked.Go(func() { reads = o.apiReads(ctx) })
+	members, needs := overview(), health.NeedsCauses|health.NeedsHashes
+	if measures {
+		needs |= health.NeedsEveryCache
+	}
+	evidence := sync.OnceValue(func() *health.Evidence { return o.evidence(ctx, members) })
+	unwell := slices.ContainsFunc(members.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked })
+	wanted := unwell || measures || o.Evidence
+	if wanted {
+		asked.Go(func() { evidence() })
+	}
+	f := o.Observe(ctx, members, needs)
+	asked.Wait()
+	f.APIReads = reads
+	if !unwell && len(f.FailingAPIServers()) > 0 { // the members were asked later, and may just have got over something
+		f.APIReads = o.apiReads(ctx)
+	}
+	if wanted || health.Evaluate(f).NeedEvidence() {
+		f.Evidence = evidence()
+		if f.Node != nil {
+			f.Node.History = f.Node.ReadHistory(ctx, o.NodeRoot, o.Timeout)
+		}
+	}
+	return f
 }
 
 func (o Observer) sources(m *Measurement, survey func() health.Fact[etcd.ObjectSurvey]) health.Sources {

@@ -7,6 +7,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/logs"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 )
 
@@ -31,6 +32,9 @@ type Survey struct {
 	at       time.Time
 	contents *maintain.Contents
 	alike    time.Time // when all voters last had the same hash
+
+	logsAt time.Time
+	logs   map[string][]logs.Digest
 }
 
 // surveyAge is how long a Survey keeps its result.

@@ -64,6 +64,7 @@ type Observer struct {
 	NodeRoot string        // where the node's disk is mounted, with --on-node
 	Timeout  time.Duration // for each round of requests
 	Deep     bool          // wait for the hashes of large databases
+	Evidence bool          // read it also if all is well
 	Survey   *Survey       // it may be nil
 	// Config is the login for all API servers. If it is nil, only the one that the access leads to is asked.
 	Config *rest.Config
@@ -82,7 +83,6 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs hea
 			f.Contents = survey.get(overview.At, func() *maintain.Contents { return Contents(ctx, c, overview, o.Timeout) })
 		})
 		asked.Go(func() { f.Running = learnersRunning(bounded, c, overview) })
-		asked.Go(func() { f.Caches = o.caches(bounded, f.Working()) })
 		asked.Go(func() { f.Cache = o.cache(bounded, f.Working()) })
 		if slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked }) {
 			asked.Go(func() { f.Links = links(bounded, c, overview) })
@@ -94,6 +94,9 @@ func (o Observer) Observe(ctx context.Context, overview etcd.Overview, needs hea
 			asked.Go(func() { f.Exits = exits(bounded, c, overview) })
 			asked.Go(func() { f.ControlPlane = controlPlane(bounded, c) })
 		}
+	}
+	if needs&health.NeedsEveryCache != 0 {
+		asked.Go(func() { f.Caches = o.caches(bounded, f.Working()) })
 	}
 	if needs&(health.NeedsHashes|health.FreshHashes) != 0 && (f.Corrupt() || survey.hashesAreDue(overview.At)) {
 		asked.Go(func() {

@@ -35,6 +35,16 @@ func (o Observer) apiServer() (coreclient.CoreV1Interface, error) {
 	if c.Kubernetes != nil {
 		return c.Kubernetes.Client.CoreV1(), nil
 	}
+	config, err := o.ownAPIServer()
+	if err != nil {
+		return nil, err
+	}
+	return coreclient.NewForConfig(config)
+}
+
+// ownAPIServer returns the login for the API server on this node.
+func (o Observer) ownAPIServer() (*rest.Config, error) {
+	c := o.Cluster
 	if !o.onLiveNode() || c.Node.Kubeconfig == "" || c.Node.APIServer == nil && c.Node.Home == "" {
 		return nil, errNoAPIServer
 	}
@@ -55,7 +65,7 @@ func (o Observer) apiServer() (coreclient.CoreV1Interface, error) {
 	config.ExecProvider, config.WarningHandler = nil, rest.NoWarnings{}
 	config.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil }
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return closing{next} })
-	return coreclient.NewForConfig(config)
+	return config, nil
 }
 
 // closing ends each connection with its request, because status --watch makes a new client for each look.

@@ -1,0 +1,78 @@
+package health
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// storage is the rule for what Kubernetes notices.
+const storage RuleID = "storage"
+
+// apiServersWithoutStorage finds API servers that can't read, although etcd has a quorum and their own members work.
+func (f facts) apiServersWithoutStorage() []Finding {
+	failing := slices.DeleteFunc(f.FailingAPIServers(), f.memberFailsOn)
+	known := f.nodeFindings()
+	if len(failing) == 0 || !f.hasQuorum() || slices.ContainsFunc(known, func(found Finding) bool { return found.Level == etcd.LevelCritical }) {
+		return nil
+	}
+	first, where := f.APIReads[failing[0]].Value, strings.Join(failing, " and ")
+	fix := advice.ExamineAPIServer(failing[0])
+	if !f.Kubernetes {
+		where = "this node"
+	}
+	text := "the API server" + strings.TrimSuffix(" on "+where, " on ") + " can't read from etcd"
+	if first.Down {
+		text = "the API server" + strings.TrimSuffix(" on "+where, " on ") + " does not run"
+	}
+	found := newFinding(etcd.AtRisk, etcd.LevelCritical, text+": "+first.Failure, fix)
+	if slices.ContainsFunc(f.Views(), (*Observation).hasWorkingAPIServer) {
+		found.State, found.Level = etcd.Degraded, etcd.LevelWarning
+	}
+	if len(known) > 0 {
+		found.action, found.diagnosed = known[0].action.Or(fix), true
+	}
+	return []Finding{found}
+}
+
+// memberFailsOn reports whether the member on the node of an API server doesn't work.
+func (f facts) memberFailsOn(node string) bool {
+	if own, ok := f.own(); ok {
+		return !own.Healthy || own.Status.Learner
+	}
+	return slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool {
+		works := m.Healthy && !m.Status.Learner
+		return !works && (node == "" || m.Node == node)
+	})
+}
+
+func (o *Observation) hasWorkingAPIServer() bool {
+	for _, read := range o.APIReads {
+		if read.Known() && read.Value.Failure == "" {
+			return true
+		}
+	}
+	return false
+}
+
+// unaskedAPIServers returns a note for the API servers through which nothing could be read, by reason.
+func (o *Observation) unaskedAPIServers() (notes []string) {
+	nodes := map[string][]string{}
+	for _, node := range slices.Sorted(maps.Keys(o.APIReads)) {
+		if reason := o.APIReads[node].Reason; reason != "" {
+			nodes[reason] = append(nodes[reason], cmp.Or(node, "this node"))
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(nodes)) {
+		where := " on " + strings.Join(nodes[reason], " and ")
+		if _, unnamed := o.APIReads[""]; unnamed && len(o.APIReads) == 1 {
+			where = ""
+		}
+		notes = append(notes, "not checked: whether the API server"+where+" can read from etcd ("+reason+")")
+	}
+	return notes
+}
