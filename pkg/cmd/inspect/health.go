@@ -23,6 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/evidence"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
@@ -41,6 +42,8 @@ const healthExample = `  # What is wrong, why, and how to fix it
 
 const healthLong = `Checks etcd and how the API servers use it. Shows the worst problem first, each with its fix.
 
+If something fails, it shows the same evidence as status. Otherwise it says what was bad in the last hour.
+
 It changes nothing. What could not be measured is listed with the reason, and never counts as passed.
 With a client certificate or --relay more can be measured. docs/checks.md explains each check.
 
@@ -48,7 +51,8 @@ Some checks compare two measurements; --sample sets the time between them. --dee
 hashes of all members and reads every key once. --ssh needs no API server, as with status.
 
 --record saves what was observed, also if the cluster is down, without private keys, tokens, passwords
-or stored values. --replay gives the same findings and exit code from that file, and connects to nothing.`
+or stored values. --replay gives the same findings and exit code from that file, and connects to nothing.
+--replay also takes logs of etcd, one file for each member, and shows their warnings and changes.`
 
 // healthOptions are the options of "kubectl etcd health".
 type healthOptions struct {
@@ -60,6 +64,7 @@ type healthOptions struct {
 	deep              bool
 	ssh               cli.SSHHosts
 	record, replay    string
+	moreLogs          []string
 
 	chosen []health.Check
 	limits health.Limits
@@ -74,6 +79,9 @@ type clusterHealth struct {
 	Way       connect.Transport `json:"way"`
 	health.Report
 	Notes []string `json:"notes,omitempty"`
+	diagnosis
+	// LastHour is what was bad, if it is good now.
+	LastHour *evidence.Report `json:"lastHour,omitempty"`
 
 	verdict health.Verdict // that of status
 }
@@ -83,7 +91,7 @@ func NewHealthCommand(s *cli.Session) *cobra.Command {
 	o := &healthOptions{Target: cli.NewTarget(s)}
 	c := &cobra.Command{
 		Use: "health [CLUSTER]", Short: "Find problems and how to fix them",
-		Long: healthLong, Example: healthExample, Args: cobra.MaximumNArgs(1),
+		Long: healthLong, Example: healthExample, Args: o.checkArguments,
 		Annotations: map[string]string{cli.SpecialFormat: "short"},
 		RunE:        cli.Run(o.complete, o.run),
 	}
@@ -95,7 +103,7 @@ func NewHealthCommand(s *cli.Session) *cobra.Command {
 	flags.DurationVar(&o.sample, "sample", 10*time.Second, "`TIME` between the two measurements of counters; 0 to measure once")
 	flags.BoolVar(&o.deep, "deep", false, "compare the members' hashes and read every key, too")
 	flags.StringVar(&o.record, "record", "", "save what was observed in this new `FILE`, for a bug report")
-	flags.StringVar(&o.replay, "replay", "", "check a `FILE` of --record instead of a cluster")
+	flags.StringVar(&o.replay, "replay", "", "check a `FILE` of --record, or logs of etcd, instead of a cluster")
 	o.ssh.AddFlag(flags)
 	o.AddPlace(flags)
 	flags.StringArrayVar(&o.Trusted, "trusted-writer", nil, "count only backups signed with this public `KEY`, or file of keys; repeat it for several (or "+cli.TrustedEnv+")")
@@ -104,16 +112,24 @@ func NewHealthCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
+// checkArguments allows the name of an etcd, or with --replay further logs.
+func (o *healthOptions) checkArguments(c *cobra.Command, args []string) error {
+	if o.replay != "" {
+		return nil
+	}
+	return cobra.MaximumNArgs(1)(c, args)
+}
+
 func (o *healthOptions) complete(args []string) error {
+	if o.replay != "" {
+		o.moreLogs, args = args, nil
+	}
 	if err := o.Complete(args); err != nil {
 		return err
 	}
 	o.Take(o.Getenv)
 	if o.sample < 0 {
 		return cli.RunThis(cli.Usagef("--sample can't be negative"), rerun.Set("--sample", rerun.Duration))
-	}
-	if o.replay != "" && len(args) > 0 {
-		return cli.AgainWithout(cli.Usagef("--replay checks every etcd in its file: leave out %s", args[0]), args[0])
 	}
 	if o.record == "-" {
 		return cli.RunThis(cli.Usagef("--record needs a file, because the findings go to stdout"), rerun.Set("--record", rerun.File))
@@ -198,12 +214,9 @@ func (o *healthOptions) collect(ctx context.Context) ([]health.RecordedCluster, 
 		return nil, err
 	}
 	defer connect.Close(reached) //nolint:errcheck // they were only read
-	var config *rest.Config
-	if reached[0].Kubernetes != nil {
-		config, err = o.RESTConfig()
-		if err != nil {
-			return nil, err
-		}
+	config, err := loginFor(&o.Target, reached)
+	if err != nil {
+		return nil, err
 	}
 	o.announceSample()
 	return parallel.Map(reached, func(c *connect.Cluster) health.RecordedCluster { return o.measure(ctx, c, config) }), nil
@@ -293,7 +306,9 @@ func (o *healthOptions) judge(c health.RecordedCluster) clusterHealth {
 	}
 	report.Fix = report.Fix.With(flags)
 	report.Alternatives = advice.WithFlags(report.Alternatives, flags)
+	now := diagnose(seen, o.Format.Wide)
 	return clusterHealth{
+		diagnosis: now, LastHour: now.remembered(seen),
 		Cluster: c.Name, Namespace: c.Namespace, Distro: c.Distro, Way: connect.Transport(c.Way),
 		Report: report, Notes: slices.Concat(c.Notes, unlistedSilence(found), health.Unchecked(seen)), verdict: health.Evaluate(seen).Verdict(seen.Tally),
 	}

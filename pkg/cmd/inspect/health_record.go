@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
@@ -61,8 +62,14 @@ func (o *healthOptions) replayFile() (err error) {
 	}
 	defer file.Close() //nolint:errcheck // it was only read
 	r, skipped, err := health.ReadRecording(file)
+	if errors.Is(err, health.ErrNotRecording) {
+		return o.replayLogs()
+	}
 	if err != nil {
 		return o.unreadable(err)
+	}
+	if len(o.moreLogs) > 0 {
+		return cli.AgainWithout(cli.Usagef("--replay checks every etcd in its file: leave out %s", o.moreLogs[0]), o.moreLogs[0])
 	}
 	o.adopt(r.Options)
 	if err := o.parseOptions(); err != nil {

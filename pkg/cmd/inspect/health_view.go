@@ -48,6 +48,7 @@ func viewClusterHealth(s *render.Screen, c clusterHealth) {
 	if c.verdict.State == c.State && c.verdict.Level != etcd.LevelOK && !c.Level.AtLeast(health.Critical) {
 		tone = levelTone(c.verdict.Level)
 	}
+	viewEvidence(s, c.Evidence)
 	viewVerdict(s, c.State, tone, c.Summary)
 	if c.verdict.Summary == c.Summary {
 		for _, reason := range c.verdict.Reasons {
@@ -56,6 +57,7 @@ func viewClusterHealth(s *render.Screen, c clusterHealth) {
 	} else if c.verdict.Level == etcd.LevelWarning { // a check has found something worse
 		s.Item(c.verdict.Summary, render.Plain)
 	}
+	c.viewUnexplained(s)
 	cli.ViewFix(s, c.Fix, c.Alternatives...)
 	s.Text(0, healthCounts(c.Report), render.Plain)
 	for _, r := range c.Results {
@@ -64,6 +66,10 @@ func viewClusterHealth(s *render.Screen, c clusterHealth) {
 		}
 	}
 	s.Line()
+	if c.LastHour != nil {
+		s.Text(0, "Within the last hour:", render.Strong)
+		viewEvidence(s, c.LastHour)
+	}
 	viewCounts(s, c.Report)
 	for _, id := range slices.Sorted(maps.Keys(c.NotApplicable)) {
 		if s.Wide || len(c.Results) == 0 {

@@ -100,7 +100,7 @@ func (r nodeRequest) observe(ctx context.Context, s *cli.Session) (nodeAnswer, e
 
 // collect drops the errors of Collect, which are about Kubernetes' rights, or a caller that has gone.
 func (r nodeRequest) collect(ctx context.Context, t *cli.Target, c *connect.Cluster) health.Facts {
-	observer := collect.Observer{Cluster: c, NodeRoot: t.NodeRoot, Timeout: t.Timeout, Deep: r.Measure && r.Deep}
+	observer := collect.Observer{Cluster: c, NodeRoot: t.NodeRoot, Timeout: t.Timeout, Deep: r.Measure && r.Deep, Evidence: true}
 	if r.Measure {
 		newest := t.NewestBackup(&cli.ArchiveFlags{}, c, time.Now)
 		found, _ := observer.Collect(ctx, &collect.Measurement{Sample: r.Sample, Keys: r.Deep && r.Keys, Archive: newest})

@@ -52,6 +52,10 @@ It changes nothing and needs no client certificate: etcdctl in the members' pods
 certificate (--cacert, --cert, --key, the ETCDCTL_ variables or a Secret) the latency is measured, too.
 Where etcd has no pods, it asks to start some. ETCDCTL_ENDPOINTS is ignored; use --endpoints.
 
+"healthy" needs a read through each API server that can be reached. If something fails, status shows
+what stands out: the paths between the parts, what differs between the nodes, what has changed, and
+the warnings in the logs of the last hour. -o wide shows all of that.
+
 To bring back a deleted object, use kubectl etcd undelete TYPE/NAME.
 
 A certificate that expires within 30 days is a warning, within 7 days critical. A backup that is
@@ -87,6 +91,7 @@ type clusterStatus struct {
 	Verdict health.Verdict `json:"verdict"`
 	Spread  time.Duration  `json:"spread"` // between the first and the last member's answer
 	Notes   []string       `json:"notes,omitempty"`
+	diagnosis
 	// Backups are the continuous backups. There is none if that can't be looked up, as with most --endpoints.
 	Backups []agent.Backup `json:"backups,omitempty"`
 	// NewestSnapshot is one that k3s or RKE2 has taken by itself. It is only looked for if there is no agent.
@@ -220,12 +225,17 @@ func (o *statusOptions) observe(ctx context.Context, reached []*connect.Cluster)
 	if o.surveys == nil {
 		o.surveys = make([]collect.Survey, len(reached))
 	}
+	config, err := loginFor(&o.Target, reached)
+	if err != nil {
+		return nil, err
+	}
 	var group errgroup.Group
 	for i, c := range reached {
 		group.Go(func() error {
 			backups := make(chan []agent.Backup, 1)
 			group.Go(func() error { backups <- collect.Backups(ctx, c, o.NodeRoot, o.Timeout); return nil })
-			found, err := collect.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout, Survey: &o.surveys[i]}.Collect(ctx, nil)
+			observer := collect.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout, Survey: &o.surveys[i], Config: config, Evidence: o.Format.Wide}
+			found, err := observer.Collect(ctx, nil)
 			continuous := <-backups
 			if !hasAgent(continuous) {
 				found.Snapshots = collect.Snapshots(ctx, c, o.NodeRoot, o.Timeout)
@@ -257,6 +267,7 @@ func (o *statusOptions) judge(c health.RecordedCluster, backups []agent.Backup, 
 	status.Verdict = health.Evaluate(seen).Verdict(seen.Tally)
 	status.Verdict.Fix = status.Verdict.Fix.With(flags)
 	status.Verdict.Alternatives = advice.WithFlags(status.Verdict.Alternatives, flags)
+	status.diagnosis = diagnose(seen, o.Format.Wide)
 	status.Notes, status.Backups = slices.Concat(c.Notes, health.Unchecked(seen)), backups
 	if own := c.Facts.Snapshots.Value; len(own.Snapshots) > 0 && !hasAgent(backups) {
 		status.own, status.NewestSnapshot = own, &own.Snapshots[0]

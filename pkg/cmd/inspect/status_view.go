@@ -52,6 +52,7 @@ func viewCluster(s *render.Screen, c clusterStatus) {
 		cli.ViewNotes(s, statusNotes(c, hidden, s.Wide))
 		s.Line()
 	}
+	viewEvidence(s, c.Evidence)
 	if c.NewestSnapshot != nil {
 		cli.SnapshotLine(s, c.own, c.At)
 	} else {
@@ -63,6 +64,7 @@ func viewCluster(s *render.Screen, c clusterStatus) {
 	for _, reason := range c.Verdict.Reasons {
 		s.Item(reason, render.Plain)
 	}
+	c.viewUnexplained(s)
 	cli.ViewFix(s, c.Verdict.Fix, c.Verdict.Alternatives...)
 	works := c.Verdict.State == etcd.Healthy || c.Verdict.State == etcd.Attention
 	if works && !c.backupFix.IsZero() { // otherwise etcd comes first, and may be why the backup fails
