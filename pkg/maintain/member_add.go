@@ -47,12 +47,17 @@ func (p *memberPlanner) add(member NewMember) {
 	p.plan.Steps = append(p.plan.Steps, MemberStep{Action: ActionAdd, Member: member.Name, PeerURLs: member.PeerURLs, Learner: !member.Voter})
 }
 
+// waitsAs reports whether a listed member was added with the peer URLs of m, and never started. It may be a voter or a
+// learner: either only has to be started.
+func (m NewMember) waitsAs(listed *etcd.Member) bool {
+	return listed.Name == "" && slices.Equal(sorted(listed.PeerURLs), sorted(m.PeerURLs))
+}
+
 // waiting returns the member that was already added with these peer URLs and never started; nil if
 // there is none.
 func (p *memberPlanner) waiting(member NewMember) *etcd.Member {
-	want := sorted(member.PeerURLs)
 	for _, view := range p.list {
-		if view.Member.Name == "" && view.Member.Learner == !member.Voter && slices.Equal(sorted(view.Member.PeerURLs), want) {
+		if member.waitsAs(view.Member) {
 			there := *view.Member
 			there.Name = member.Name // the name that it will have
 			return &there

@@ -43,7 +43,10 @@ func PlanForOwner(c Change, system distro.System, overview etcd.Overview, machin
 	}
 	var voters []voter
 	for _, view := range overview.Members {
-		if view.Member != nil && !view.Member.Learner {
+		if view.Member == nil || c.Action == ActionAdd && c.New.waitsAs(view.Member) { // the steps start that one
+			continue
+		}
+		if !view.Member.Learner {
 			works := view.Healthy || view.NotAsked || system.ID == distro.K0s
 			voters = append(voters, voter{machineOf(view), old != nil && view.Member.ID == goes.Member.ID, works})
 		}

@@ -124,7 +124,7 @@ func TestMemberPlans(t *testing.T) {
 		{name: "it is there, and quorum is lost without it", n: 2,
 			change: func(o *etcd.Overview) { fell(o, 1); o.Members[1].Member.Name = ""; o.Tally.HasQuorum = new(false) },
 			plan:   add(NewMember{Name: "b", PeerURLs: []string{peerOf(1)}, Voter: true})},
-		{name: "it is there, as a voter", n: 4, change: func(o *etcd.Overview) { o.Members[3].Member.Name = "" }, plan: add(d), refuses: "is the peer URL of 4"},
+		{name: "it is there, as a voter", n: 4, change: func(o *etcd.Overview) { o.Members[3].Member.Name = "" }, plan: add(d)},
 
 		{name: "a learner in step", n: 4, change: learns, plan: of(PlanPromote, "d"), steps: "promote learner d to a voter", after: "4 voters, quorum 3, 4 healthy: can lose 1", warns: "4 voters are no safer than 3"},
 		{name: "a learner that was never started", n: 4, change: func(o *etcd.Overview) { learns(o); o.Members[3].Member.Name = "" }, plan: of(PlanPromote, "4"), steps: "promote learner 4 to a voter", warns: "has not started yet"},
