@@ -176,6 +176,20 @@ func TestNoStepStopsTheNewMember(t *testing.T) {
 	}
 }
 
+func TestKubesprayLeavesNoMemberInTheEtcdForEvents(t *testing.T) {
+	events := System{ID: Kubespray}.ForEvents()
+	change := Change{Old: &machines[0], New: &machines[0], Events: true, Ours: "our-replace", Remove: "our-remove"}
+	inPlace := fmt.Sprint(events.MemberSteps(change))
+	if !strings.Contains(inPlace, "our-replace") || !strings.Contains(inPlace, "stop etcd-events") || strings.Contains(inPlace, "remove-node.yml") {
+		t.Errorf("on the same host: %s", inPlace)
+	}
+	for _, change.New = range []*Machine{nil, &machines[1]} {
+		if steps := events.MemberSteps(change); steps[0].Commands[0] != "our-remove" {
+			t.Errorf("with the new host %v: %v", change.New, steps)
+		}
+	}
+}
+
 func TestAMemberJoinsWithoutItsDataDirectory(t *testing.T) {
 	dir := t.TempDir()
 	s := System{ID: External, File: dir + "/etcd.env", DataDir: dir + "/default"}

@@ -17,10 +17,13 @@ type Change struct {
 	Needed   bool    // the others have no quorum without Old, so it must run until it is removed
 	// Strays are further servers of k3s or RKE2 that run an etcd outside the cluster. They join after New.
 	Strays []Machine
-	// Ours is our own command that makes the change in etcd alone, and List the one that shows the members.
-	Ours, List string
-	Kube       []string  // the flags that lead kubectl to the cluster
-	At         time.Time // now; it names the folder with the old data
+	// Ours is our own command that makes the change in etcd alone, Remove the one that only removes Old, and List the one
+	// that shows the members.
+	Ours, Remove, List string
+
+	Events bool      // it is a change of the etcd for Events
+	Kube   []string  // the flags that lead kubectl to the cluster
+	At     time.Time // now; it names the folder with the old data
 }
 
 // inPlace reports whether a member is replaced at its address.
@@ -38,24 +41,33 @@ func (s System) MemberSteps(c Change) (steps []command.Step) {
 		}
 		return s.serverSteps(c)
 	case Kubespray:
+		if c.Events && c.inPlace() { // the playbooks would reset the whole host, and leave this member as it is
+			return s.serviceSteps(c)
+		}
 		steps = playbookSteps(c)
 	case Talos:
 		steps = talosSteps(c)
 	case K0s:
 		steps = s.controllerSteps(c)
 	case External:
-		change := command.Step{ID: "change", Title: "Change the member list", Commands: []string{c.Ours}}
-		if c.New != nil {
-			change.Why = "It prints how to start the new member: with an empty " + s.Data() + ", and ETCD_INITIAL_CLUSTER_STATE=existing in " + s.Place() + "."
-		}
-		if steps = []command.Step{here(change)}; c.Old != nil && (!c.Needed || !c.inPlace()) { // a later stop would hit the new member
-			steps = s.withStop(c, steps[0])
-		}
+		steps = s.serviceSteps(c)
 	}
 	if s.Plain() && !c.inPlace() {
 		steps[len(steps)-1].Check = "On each control plane node, --etcd-servers of the API server must then name only the current members."
 	}
 	return steps
+}
+
+// serviceSteps leave the change to our own command.
+func (s System) serviceSteps(c Change) []command.Step {
+	change := here(command.Step{ID: "change", Title: "Change the member list", Commands: []string{c.Ours}})
+	if c.New != nil {
+		change.Why = "It prints how to start the new member: with an empty " + s.Data() + ", and ETCD_INITIAL_CLUSTER_STATE=existing in " + s.Place() + "."
+	}
+	if c.Old == nil || c.Needed && c.inPlace() { // a later stop would hit the new member
+		return []command.Step{change}
+	}
+	return s.withStop(c, change)
 }
 
 // withStop returns the step that removes a member, and the one that stops it, in a safe order.
@@ -74,7 +86,7 @@ func (s System) serverSteps(c Change) (steps []command.Step) {
 			ID: "remove", Title: "Delete its node; " + s.Name() + " then removes the member",
 			Commands: []string{command.Join(slices.Concat([]string{"kubectl"}, c.Kube, []string{"delete", "node", cmp.Or(c.Old.Node, "NODE")})), c.List},
 			Why:      "Kubernetes deletes the node's pods, and forgets labels that you gave it by hand.",
-			Check:    "Within a minute, the list no longer has the member. If it stays because the node was gone already, remove it: " + c.Ours,
+			Check:    "Within a minute, the list no longer has the member. If it stays because the node was gone already, remove it: " + c.Remove,
 		}))
 	}
 	if c.New == nil {
@@ -92,14 +104,23 @@ func (s System) serverSteps(c Change) (steps []command.Step) {
 	return append(steps, s.rejoin(append([]Machine{*c.New}, c.Strays...), c.Through, strconv.FormatInt(c.At.Unix(), 10))...)
 }
 
-// playbookSteps follows kubespray's docs/operations/nodes.md.
+// playbookSteps follows kubespray's docs/operations/nodes.md. Its remove-node.yml removes a member only from the main etcd
+// (kubernetes-sigs/kubespray#11143).
 func playbookSteps(c Change) (steps []command.Step) {
 	if c.Old != nil {
+		events := " If the host also has a member of an etcd for Events, remove that first, with --etcd events."
+		if c.Events {
+			events = ""
+			steps = append(steps, here(command.Step{
+				ID: "remove-events", Title: "Remove the member of the etcd for Events", Commands: []string{c.Remove},
+				Why: "The playbook removes only the host's member of the main etcd.",
+			}))
+		}
 		steps = append(steps, here(command.Step{
 			ID: "remove", Title: "Remove the host, while it is still in the inventory",
 			Commands: []string{playbook("remove-node.yml", "-e", "node="+cmp.Or(c.Old.Node, "HOST"))},
 			Why: "INVENTORY is your inventory file. This also resets Kubernetes on " + c.Old.Name() + ". If it is down, add -e reset_nodes=false -e allow_ungraceful_removal=true. " +
-				"If it is the first of the groups etcd or kube_control_plane, move it down and run cluster.yml before.",
+				"If it is the first of the groups etcd or kube_control_plane, move it down and run cluster.yml before." + events,
 		}))
 	}
 	if c.New == nil {

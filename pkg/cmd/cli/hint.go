@@ -53,7 +53,11 @@ func (s *Session) CompleteCommands(refusals []maintain.Refusal, warnings []warni
 // means the objects' namespace for tail.
 func (t *Target) HintFlagsFor(c discover.Cluster) command.Flags {
 	flags := t.HintFlags
-	if !t.all && (c.Namespace == "" || !slices.Contains(flags.Cluster, "--namespace")) {
+	name := c.Name
+	switch {
+	case t.all, c.Namespace != "" && slices.Contains(flags.Cluster, "--namespace"):
+		name = strings.TrimPrefix(c.Namespace+"/"+c.Name, "/")
+	case !t.several || t.Name != "":
 		return flags
 	}
 	flags.Cluster = slices.DeleteFunc(slices.Clone(flags.Cluster), func(flag string) bool { return flag == "--all-etcd" })
@@ -62,7 +66,7 @@ func (t *Target) HintFlagsFor(c discover.Cluster) command.Flags {
 			flags.Cluster = slices.Delete(flags.Cluster, i, i+2)
 		}
 	}
-	flags.Cluster = append(flags.Cluster, "--etcd", strings.TrimPrefix(c.Namespace+"/"+c.Name, "/"))
+	flags.Cluster = append(flags.Cluster, "--etcd", name)
 	return flags
 }
 

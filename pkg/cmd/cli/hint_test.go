@@ -68,4 +68,11 @@ func TestHintFlagsForOneOfAll(t *testing.T) {
 	if got, want := hint.SeeStatus.With(target.HintFlagsFor(tenants)), "kubectl etcd status --context prod --etcd tenant/etcd"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
+	s.HintFlags.Cluster = []string{"--on-node"}
+	for several, want := range map[bool]string{false: "kubectl etcd status --on-node", true: "kubectl etcd status --on-node --etcd events"} {
+		target.several = several
+		if got := hint.SeeStatus.With(target.HintFlagsFor(events)); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
 }

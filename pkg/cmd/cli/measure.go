@@ -38,14 +38,14 @@ func (t *Target) ConnectToMeasure(ctx context.Context, allowed bool) (clusters [
 			relayed := options
 			relayed.Transport, relayed.Files, relayed.Secret, relayed.Notice = connect.Relay, connect.Files{}, "", t.onlyNotes
 			t.Noticef("starting temporary pods on %s", strings.Join(nodes, ", "))
-			clusters, err := connect.Open(ctx, relayed)
+			clusters, err := t.openAll(ctx, relayed)
 			if err == nil || ctx.Err() != nil {
 				return clusters, nil, err
 			}
 			t.Warn(warning.Advisory("not every round trip can be measured, because the pods don't start: %v", err))
 		}
 	}
-	clusters, err = connect.Open(ctx, options)
+	clusters, err = t.openAll(ctx, options)
 	return clusters, unasked, err
 }
 

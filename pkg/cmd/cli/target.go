@@ -32,6 +32,7 @@ type Target struct {
 
 	Name         string // --etcd, or the argument CLUSTER
 	all          bool
+	several      bool // more than one cluster was opened
 	Endpoints    []string
 	allMembers   bool
 	AskOthers    bool // as in connect.Options; it has no flag
@@ -307,7 +308,14 @@ func (t *Target) Connect(ctx context.Context) ([]*connect.Cluster, error) {
 		return nil, err
 	}
 	options.ReadOnly = true
-	return connect.Open(ctx, options)
+	return t.openAll(ctx, options)
+}
+
+// openAll is [connect.Open]. If that finds several clusters, the commands in hints name theirs.
+func (t *Target) openAll(ctx context.Context, options connect.Options) ([]*connect.Cluster, error) {
+	clusters, err := connect.Open(ctx, options)
+	t.several = len(clusters) > 1
+	return clusters, err
 }
 
 // ConnectToRead opens the one cluster that the flags name, for reading. If they name none, and there are several, it

@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
@@ -103,7 +104,7 @@ func (o *memberChange) change(ctx context.Context, refusal string, next func(*co
 	}
 	c, err := o.ConnectToChange(ctx, o.UpkeepFlags, "change the members of", o.ownersWay)
 	if err != nil {
-		return o.unasked(ctx, err)
+		return o.unasked(ctx, o.explainSeveral(err))
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	overview, err := c.Observe(ctx, o.Timeout)
@@ -139,6 +140,24 @@ func (o *memberChange) change(ctx context.Context, refusal string, next func(*co
 	}
 	err = o.carryOut(ctx, c, facts.Sources, &done, next)
 	return errors.Join(o.Print(p.Result, p.View), err)
+}
+
+// explainSeveral names the command for each etcd, if err says that there are several: the first may not have the member.
+// kubespray ends a member's name with that of its etcd, which then decides.
+func (o *memberChange) explainSeveral(err error) error {
+	several, ok := errors.AsType[*connect.SeveralError](err)
+	if !ok {
+		return err
+	}
+	var hints []command.Text
+	for _, name := range several.Clusters {
+		way := command.Textf("for the etcd %s: %s", name, rerun.Set("--etcd", rerun.From(&name)))
+		if o.wish.Member != nil && strings.HasSuffix(*o.wish.Member, "-"+name) {
+			return command.WithHints(err, way)
+		}
+		hints = append(hints, way)
+	}
+	return command.WithHints(err, hints...)
 }
 
 func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, sources []etcd.Source, done *membership, next func(*connect.Cluster, *membership)) error {

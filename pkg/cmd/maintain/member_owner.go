@@ -170,9 +170,10 @@ func straysBeside(next distro.Machine, outsiders []health.ControlNode) (strays [
 func (o *memberChange) printSteps(system distro.System, c discover.Cluster, change distro.Change) error {
 	change.At, change.Kube, change.List = time.Now(), o.KubeFlags(), hint.SeeMembers.With(o.HintFlags)
 	change.Ours = rerun.Overrule(rerun.Owner).Without("--dry-run").With(o.HintFlags)
-	if system.Rancher() && change.Old != nil {
+	change.Events = c.Name == "events"
+	if change.Old != nil {
 		name := cmp.Or(change.Old.ID, change.Old.Member, *o.wish.Member)
-		change.Ours = command.New(command.Cluster, "member", "remove", name, "--overrule", "owner").With(o.HintFlags)
+		change.Remove = command.New(command.Cluster, "member", "remove", name, "--overrule", "owner").With(o.HintFlags)
 	}
 	done := membership{Cluster: c.Name, Namespace: c.Namespace, Next: system.MemberSteps(change)}
 	return o.Print(render.Object{Kind: "MemberChange", Name: c.Name, Value: &done}, func(s *render.Screen) {
