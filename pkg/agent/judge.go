@@ -63,6 +63,16 @@ func (b Backup) Writer() (writer Agent, found bool) {
 	return writer, found
 }
 
+// WithoutProgram returns the nodes whose agents probably wait for a copy of the program, as on a node that has joined later.
+func (b Backup) WithoutProgram() (nodes []string) {
+	for _, a := range b.Agents {
+		if a.LacksProgram {
+			nodes = append(nodes, a.Node)
+		}
+	}
+	return nodes
+}
+
 func newer(a, b *Stored) bool { return a != nil && (b == nil || a.Age < b.Age) }
 
 // Judge returns the state of each backup that the agents belong to. Without agents it returns one, with the state None.

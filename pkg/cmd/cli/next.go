@@ -17,6 +17,9 @@ import (
 // InstallAgent is the command that starts a continuous backup.
 var InstallAgent = command.New(command.Kubernetes, "agent", "install", "s3://BUCKET/PREFIX")
 
+// UpdateAgents is the command that starts the installed agents on new nodes too. It keeps their settings.
+var UpdateAgents = command.New(command.Kubernetes, "agent", "install")
+
 // NextAfterBackup returns the command that restores a snapshot of c: recover where that works, or else restore.
 func (t *Target) NextAfterBackup(c *connect.Cluster, path string) command.Command {
 	recovers := c.Distro == "kubeadm" && !c.Owner.Managed || collect.System(c).Recovers()

@@ -16,7 +16,11 @@ import (
 // follows. The verdict's state stays that of etcd. jobs are those that count in place of an agent.
 func (o *statusOptions) judgeBackup(c *clusterStatus, jobs []health.BackupJob) {
 	reason, fix := c.backupFinding(jobs)
-	if reason == "" || o.skipBackup {
+	if o.skipBackup {
+		return
+	}
+	if reason == "" {
+		c.backupFix = fix
 		return
 	}
 	if reason == noBackup && o.failOn != string(etcd.LevelWarning) { // a node's cron job can't be seen, so only the strict run asks for one
@@ -30,7 +34,8 @@ func (o *statusOptions) judgeBackup(c *clusterStatus, jobs []health.BackupJob) {
 
 const noBackup = "no backup was found; add --skip-backup if yours can't be seen from here"
 
-// backupFinding returns what is wrong with the cluster's backup, or "".
+// backupFinding returns what is wrong with the cluster's backup, or "". An agent that doesn't start on a new node has only a
+// fix: the others still back up, and each agent looks the same for a moment when it starts.
 func (c clusterStatus) backupFinding(jobs []health.BackupJob) (reason string, fix command.Text) {
 	if i := slices.IndexFunc(c.Backups, collect.InDoubt); i >= 0 {
 		b := c.Backups[i]
@@ -38,6 +43,9 @@ func (c clusterStatus) backupFinding(jobs []health.BackupJob) (reason string, fi
 			return "the backup's agent doesn't answer", cli.BackupFix(b)
 		}
 		return "the backup is " + string(b.State), cli.BackupFix(b)
+	}
+	if i := slices.IndexFunc(c.Backups, func(b agent.Backup) bool { return len(b.WithoutProgram()) > 0 }); i >= 0 {
+		return "", cli.BackupFix(c.Backups[i])
 	}
 	if hasAgent(c.Backups) {
 		return "", fix

@@ -58,3 +58,12 @@ func TestStatusFailsOnTheBackup(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusNamesTheCommandForANewNodesAgent(t *testing.T) {
+	c := healthyStatus()
+	c.Backups = []agent.Backup{{State: agent.Degraded, Agents: []agent.Agent{{Node: "node0"}, {Node: "node3", LacksProgram: true}}}}
+	new(statusOptions).judgeBackup(&c, nil)
+	if want := "copy the program to node3: kubectl etcd agent install"; c.backupFix.String() != want || c.Verdict.Level != etcd.LevelOK {
+		t.Errorf("the level is %s, and the fix %q", c.Verdict.Level, c.backupFix)
+	}
+}

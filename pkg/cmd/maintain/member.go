@@ -80,7 +80,9 @@ type membership struct {
 	GoOn string `json:"goOn,omitempty"`
 	// Machine has the commands that add a new machine with kubeadm.
 	Machine []string `json:"newMachine,omitempty"`
-	Notes   []string `json:"notes,omitempty"`
+	// Agent says how a new machine gets its agent.
+	Agent   command.Text `json:"newAgent,omitzero"`
+	Notes   []string     `json:"notes,omitempty"`
 	planned maintain.ChangePlan
 	system  distro.System
 }
@@ -134,6 +136,7 @@ func (o *memberChange) change(ctx context.Context, refusal string, next func(*co
 	alreadyDone := p.Idle && len(p.Refusals) == 0
 	if next != nil && alreadyDone && !o.DryRun {
 		next(c, &done)
+		o.addAgentStep(ctx, c, &done)
 	}
 	if agreed, err := o.Propose(ctx, o.UpkeepFlags, p); !agreed {
 		return err
@@ -169,6 +172,7 @@ func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, sources
 	done.Report, done.GoOn = &report, o.resumeCommand(done.Plan, report)
 	if next != nil {
 		next(c, done)
+		o.addAgentStep(ctx, c, done)
 	}
 	// After a step is done, the error's own advice to run the command again may be wrong.
 	if stopped := new(maintain.StoppedError); err != nil && (len(report.Done) > 0 || !errors.As(err, &stopped)) {

@@ -176,8 +176,12 @@ func (o *memberChange) printSteps(system distro.System, c discover.Cluster, chan
 		change.Remove = command.New(command.Cluster, "member", "remove", name, "--overrule", "owner").With(o.HintFlags)
 	}
 	done := membership{Cluster: c.Name, Namespace: c.Namespace, Next: system.MemberSteps(change)}
+	if change.New != nil && c.ControlPlane {
+		done.Agent = checkAgent.With(o.HintFlags)
+	}
 	return o.Print(render.Object{Kind: "MemberChange", Name: c.Name, Value: &done}, func(s *render.Screen) {
 		cli.ViewSteps(s, "to make this change, in this order:", done.Next)
+		viewAgentStep(s, done)
 	})
 }
 

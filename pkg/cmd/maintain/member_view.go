@@ -158,6 +158,7 @@ func viewJoining(s *render.Screen, done membership) {
 		for _, command := range done.Machine {
 			s.Line(render.Cell{Text: "     " + command})
 		}
+		viewAgentStep(s, done)
 	}
 	if len(done.Environment) > 0 {
 		s.Line()
@@ -173,5 +174,12 @@ func viewJoining(s *render.Screen, done membership) {
 			s.Line(render.Cell{Text: "then give it a vote; the command waits until it has started:"})
 			s.Line(render.Cell{Text: "  " + done.Promote, Tone: render.Strong})
 		}
+	}
+}
+
+func viewAgentStep(s *render.Screen, done membership) {
+	if !done.Agent.IsZero() {
+		s.Line()
+		s.Text(0, done.Agent.Mark(render.Whole), render.Strong)
 	}
 }
