@@ -19,6 +19,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -44,11 +45,13 @@ type Proof struct {
 	Agents []AgentGap `json:"agents,omitempty"`
 	// Gone are those of Silent that have left the cluster since the restored state, or are no members any more.
 	Gone []string `json:"goneNodes,omitempty"`
+	// Distro says how further machines join. It is empty for kubeadm with etcd in static pods.
+	Distro distro.ID `json:"distro,omitempty"`
 }
 
 // Prove tests that the control plane works after the recovery recorded in a journal.
 func (j *Journal) Prove(ctx context.Context, members []etcd.Source) (*Proof, error) {
-	p := &Proof{Strays: j.Strays}
+	p := &Proof{Strays: j.Strays, Distro: j.Node.Runner().System().ID}
 	if len(j.absent) > 0 {
 		p.Problems = slices.Sorted(maps.Values(j.absent))
 	} else if err := p.compare(ctx, members, startTime); err != nil {

@@ -227,8 +227,7 @@ func (o *recoverOptions) warnOnce(w warning.Warning) {
 func (o *recoverOptions) printProof(proof *recover.Proof) error {
 	err := o.Print(render.Object{Kind: "RecoveryProof", Name: "main", Value: proof}, func(s *render.Screen) {
 		viewRecovered(s, proof)
-		viewGone(s, proof.Gone, o.KubeFlags())
-		viewAgents(s, proof.Agents, o.KubeFlags())
+		viewWhatRemains(s, proof, o.Lost, o.KubeFlags())
 	})
 	if err == nil && len(proof.Problems) > 0 {
 		err = cli.ExitWith(cli.ExitFindings)

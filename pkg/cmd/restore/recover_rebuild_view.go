@@ -10,7 +10,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
@@ -127,9 +126,7 @@ func viewRebuilt(s *render.Screen, r *rebuild.Result, way []string) {
 	if !r.Tested && len(proof.Problems) == 0 {
 		cli.ViewFact(s, "tested", "only that the API server answers")
 	}
-	s.Line()
-	s.Line(render.Cell{Text: "what remains:", Tone: render.Strong})
-	steps := remains{Screen: s}
+	steps := beginRemains(s, way)
 	steps.endpoint(r)
 	if len(r.StaticPods) > 0 {
 		steps.add("Check the addresses and interfaces in %s, in %s on %s. Then move each to %s/manifests, and the files that it needs to their places.",
@@ -139,26 +136,10 @@ func viewRebuilt(s *render.Screen, r *rebuild.Result, way []string) {
 		s.Text(5, "Just before you move "+r.Endpoint.HeldBy+", remove the address if you have added it, or two nodes may have it later:", render.Plain)
 		steps.run(ipAddress("del", r.Endpoint.Virtual, r.Interface))
 	}
-	if len(r.OldNodes) > 0 {
-		steps.add("Delete the old Nodes, so that their pods start elsewhere:")
-		steps.run(command.Join(slices.Concat([]string{"kubectl", "delete", "node"}, r.OldNodes, way)))
-	}
+	steps.deleteNodes(r.OldNodes)
 	steps.join(r)
-	steps.agent(r, way)
+	steps.agents(r.Proof.Agents)
 }
-
-// remains is a numbered list of steps.
-type remains struct {
-	*render.Screen
-	count int
-}
-
-func (s *remains) add(format string, values ...any) {
-	s.count++
-	s.Say(5, render.Cell{Text: fmt.Sprintf("  %d. ", s.count) + fmt.Sprintf(format, values...)})
-}
-
-func (s *remains) run(line string) { s.Line(render.Cell{Text: "       " + line}) }
 
 func (s *remains) endpoint(r *rebuild.Result) {
 	const hurry = "Do it now: Kubernetes may evict the pods of workers that can't reach it for 5 minutes."
@@ -181,35 +162,14 @@ func (s *remains) endpoint(r *rebuild.Result) {
 }
 
 func (s *remains) join(r *rebuild.Result) {
-	token := command.Join([]string{"kubeadm", "token", "create", "--kubeconfig", rebuild.AdminFile, "--print-join-command"})
 	if !r.Endpoint.Configured {
 		s.add("Without a controlPlaneEndpoint, only workers can join. On %s, this prints the command for them:", r.Node)
-		s.run(token)
+		s.run(printJoinCommand)
 		return
 	}
 	if r.EncryptsByHand {
 		s.add("Add --encryption-provider-config and its volume to the ConfigMap kubeadm-config. Only this node's manifest has them, so a node that joins could not read encrypted objects:")
 		s.run("kubectl edit configmap kubeadm-config -n kube-system")
 	}
-	first := ""
-	if len(r.JoinFiles) > 0 {
-		first = fmt.Sprintf(" First copy %s from %s to each.", strings.Join(r.JoinFiles, ", "), r.Node)
-	}
-	s.add("Join more control plane nodes.%s On %s, this prints the command for them:", first, r.Node)
-	upload := command.Join([]string{"kubeadm", "init", "phase", "upload-certs", "--upload-certs", "--config", rebuild.ConfigFile})
-	s.run(fmt.Sprintf(`%s --certificate-key "$(%s | tail -n 1)"`, token, upload))
-}
-
-func (s *remains) agent(r *rebuild.Result, way []string) {
-	for _, gap := range r.Proof.Agents {
-		if gap.Install == nil {
-			s.add("Repair the backup: %s; %s.", gap.Problem, gap.Fix)
-			continue
-		}
-		s.add("Repair the backup: %s; %s:", gap.Problem, gap.Fix)
-		reinstall := slices.Concat([]string{"agent", "install"}, gap.Install, way)
-		s.run(command.New(command.Nothing, reinstall...).String())
-	}
-	s.add("Check that backups are taken again. If you use the agent:")
-	s.run(hint.SeeAgents.With(command.Flags{Cluster: way}))
+	s.joinByKubeadm(r.Node, r.JoinFiles, "--config", rebuild.ConfigFile)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -114,8 +115,35 @@ func TestMachineViews(t *testing.T) {
 		}})
 		proof := &recover.Proof{Silent: []string{"node2", "worker5"}, Gone: []string{"node2"}}
 		viewRecovered(s, proof)
-		viewGone(s, proof.Gone, []string{"--context", "prod"})
+		viewWhatRemains(s, proof, nil, []string{"--context", "prod"})
 	}))
+}
+
+func TestARecoveryLeadsBackToThreeMembers(t *testing.T) {
+	const kubeadm, owner = "kubeadm token create", "kubectl etcd member add NAME --peer-urls https://ADDRESS:2380 --context prod"
+	for _, test := range []struct {
+		members, lost string
+		distro        distro.ID
+		wants         []string // without any, no machine has to join
+	}{
+		{"a", "b c", "", []string{"add 2 more", "kubectl delete node b c --context prod", "On a, ", kubeadm, "agent status --context prod"}},
+		{"a b", "c", distro.K3s, []string{"add 1 more", "kubectl delete node c", owner}},
+		{"a b d", "c", "", nil},
+		{"a", "", "", nil},
+		{"", "c", "", nil},
+	} {
+		lost := strings.Fields(test.lost)
+		proof := &recover.Proof{Members: strings.Fields(test.members), Gone: lost, Distro: test.distro}
+		got := drawRestore(t, func(s *render.Screen) { viewWhatRemains(s, proof, lost, []string{"--context", "prod"}) })
+		if strings.Contains(got, "what remains") != (test.wants != nil) || test.distro != "" && strings.Contains(got, kubeadm) {
+			t.Errorf("%+v:\n%s", test, got)
+		}
+		for _, want := range test.wants {
+			if !strings.Contains(got, want) {
+				t.Errorf("%q is missing in\n%s", want, got)
+			}
+		}
+	}
 }
 
 func TestAMachineHasOneFate(t *testing.T) {
