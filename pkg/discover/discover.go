@@ -270,7 +270,7 @@ func listingNotes(listings []listing, clusters []Cluster, options Options) []str
 			notes = append(notes, "only the control plane's own namespaces were looked at: "+l.err.Error())
 		case l.err != nil && (!controlPlane || l.namespace != openshiftNamespace):
 			notes = append(notes, "not looked at: "+l.err.Error())
-		case l.stale:
+		case l.stale && (l.namespace != openshiftNamespace || len(l.pods) > 0):
 			notes = append(notes, "the API server could not read its etcd: pods of "+l.where()+" are as it last knew them")
 		}
 	}

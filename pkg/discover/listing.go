@@ -65,7 +65,7 @@ func listPlace(ctx context.Context, client Client, at place) (listing, error) {
 		return found, nil
 	}
 	if err != nil {
-		return found, fmt.Errorf("list pods in %s: %w", at.where(), err)
+		return found, fmt.Errorf("list pods: %w", err) // the place that fails first may be another distribution's
 	}
 	return found, nil
 }

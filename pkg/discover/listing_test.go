@@ -111,7 +111,14 @@ func TestFindWithoutAPIServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = Find(t.Context(), client, Options{})
-	if err == nil || !strings.Contains(err.Error(), "list pods in namespace") {
+	if err == nil || !strings.Contains(err.Error(), "list pods: ") {
 		t.Errorf("error: %v", err)
+	}
+}
+
+func TestNoNoteOnAnotherDistributionsCache(t *testing.T) {
+	listings := []listing{{place: place{namespace: systemNamespace}, stale: true}, {place: place{namespace: openshiftNamespace}, stale: true}}
+	if notes := listingNotes(listings, []Cluster{{ControlPlane: true}}, Options{}); len(notes) != 1 || !strings.Contains(notes[0], systemNamespace) {
+		t.Errorf("notes: %q", notes)
 	}
 }

@@ -58,7 +58,7 @@ func (s *Session) Explain(err error, path string) Fault {
 	system := s.notedSystem()
 	failure := hint.Failure{
 		Err: errors.Join(err, kubernetesCause(err)), Command: strings.TrimPrefix(path, CommandName+" "),
-		Flags: s.HintFlags, FoundArchive: s.archiveFound, Foreign: foreignHints(system),
+		Flags: s.HintFlags, FoundArchive: s.archiveFound, Foreign: append(foreignHints(system), s.hintsBySSH()...),
 	}
 	ways := failure.Ways(hint.Own, hint.File)
 	if ways == nil {

@@ -71,6 +71,7 @@ type Session struct {
 	shortfalls *shortfalls // see Heed
 
 	system *atomic.Pointer[distro.System] // of the cluster that was last opened
+	hosts  *atomic.Pointer[string]        // the value of --ssh for its control plane, if Kubernetes has named the nodes
 
 	logins *node.Logins // to the hosts of --ssh
 
@@ -92,6 +93,7 @@ func NewSession(streams genericiooptions.IOStreams, getenv func(string) string) 
 		saidOfBuilds: new(sync.Map),
 		shortfalls:   new(shortfalls),
 		system:       new(atomic.Pointer[distro.System]),
+		hosts:        new(atomic.Pointer[string]),
 	}
 	s.logins = &node.Logins{Password: s.askSudoPassword}
 	return s

@@ -19,7 +19,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
@@ -273,7 +272,7 @@ func (t *Target) ConnectOptions() (o connect.Options, err error) {
 		Notice: func(text string) { t.Noticef("%s", text) },
 	}
 	t.noteSystem(distro.ByPath(o.Files.CA))
-	o.Admit = func(c discover.Cluster) error { t.noteSystem(collect.SystemOf(c)); return nil }
+	o.Admit = func(c discover.Cluster) error { t.noteCluster(c); return nil }
 	o.Username, o.Password, err = t.Login()
 	if err != nil {
 		return o, err
@@ -368,7 +367,7 @@ func (t *Target) ConnectToChange(ctx context.Context, f UpkeepFlags, what string
 	}
 	if !f.overrideOwner {
 		options.Admit = func(c discover.Cluster) error {
-			t.noteSystem(collect.SystemOf(c))
+			t.noteCluster(c)
 			return errManagedBy(c, what, advice)
 		}
 	}
