@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 )
 
@@ -54,6 +55,20 @@ func TestLoopbackIsNoMistakeOnOneMachine(t *testing.T) {
 		plan := PlanAdd(overview, NewMember{Name: "d", PeerURLs: []string{"http://127.0.0.1:2383"}})
 		if got := strings.Contains(fmt.Sprint(plan.Warnings, plan.Refusals), "can't reach"); got != refused || plan.Empty() != refused {
 			t.Errorf("members at %s: %+v", host, plan)
+		}
+	}
+}
+
+func TestReplaceOffersANewMachineIfTheNodeIsNotReady(t *testing.T) {
+	overview := cast(3)
+	fell(overview, 2)
+	for _, ready := range []bool{false, true} {
+		facts := MemberFacts{Overview: *overview, Kubeadm: true, FitsSSH: true, Pods: []discover.Pod{{Name: "etcd-node-c", NodeReady: ready}}}
+		p := ChangePlan{Old: overview.Members[2]}
+		p.planReplace(t.Context(), Change{Action: ActionReplace}, facts)
+		first, _, _ := strings.Cut(p.Offer.String(), "; ")
+		if strings.Contains(first, "--kubeadm-join") == ready || !strings.Contains(p.Offer.String(), "--ssh") {
+			t.Errorf("if ready is %t: %s", ready, p.Offer)
 		}
 	}
 }

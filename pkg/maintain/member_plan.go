@@ -81,6 +81,9 @@ type NewMember struct {
 // othersFirst is the advice when a change of members would cost the quorum.
 var othersFirst = command.Textf("start the members that are down first; see which: %s", statusCommand)
 
+// regainQuorum leaves the way to status: recover refuses unless it is told which machines are gone.
+var regainQuorum = command.Textf("start one of the members that are down; if that is impossible, see how to recover: %s", statusCommand)
+
 // replaceAnyway is the advice for a member that is not lost.
 var replaceAnyway = command.Textf("nothing to do; to replace it anyway: %s", rerun.Overrule(rerun.Running))
 
@@ -278,7 +281,7 @@ func (p *memberPlanner) steady() {
 	case has == nil:
 		p.refuse(seeHealth, "it is unknown whether there is quorum")
 	case !*has:
-		p.refuse(etcd.RegainQuorum(p.overview.Members), "quorum is lost: %s", p.plan.Before)
+		p.refuse(regainQuorum, "quorum is lost: %s", p.plan.Before)
 		p.noQuorum = true
 	case p.plan.Leader == 0 && leader.Member != nil && leader.Status == nil && leader.Source == "":
 		p.refuse(seenBy(leader), "the leader, %s, was not asked", listName(leader))

@@ -176,7 +176,7 @@ func TestMemberPlans(t *testing.T) {
 			refuses: "takes no new member while any voter is down"},
 
 		{name: "quorum lost", change: func(o *etcd.Overview) { fell(o, 1, 2); o.Tally.HasQuorum = new(false) }, plan: of(planRemove, "c"),
-			refuses: "quorum is lost", instead: "kubectl etcd recover --ssh root@10.0.0.1,"},
+			refuses: "quorum is lost", instead: "see how to recover: kubectl etcd status"},
 		{name: "quorum not seen", change: func(o *etcd.Overview) { o.Tally.HasQuorum = nil }, plan: add(d), refuses: "it is unknown whether there is quorum"},
 		{name: "two lists", change: func(o *etcd.Overview) { o.Disagree = true }, plan: add(d), refuses: "disagree"},
 		{name: "the leader is not reached", change: func(o *etcd.Overview) { fell(o, 0) }, plan: add(d), refuses: "there is no clear leader"},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
@@ -32,6 +33,17 @@ func (p *ChangePlan) planReplace(ctx context.Context, change Change, facts Membe
 	}
 	if facts.FitsSSH && !moves && change.New.Name == "" {
 		p.mentionSSH(facts.Overview, change.Force)
+		p.mentionJoin(facts)
+	}
+}
+
+// mentionJoin puts the way for a machine that is gone before the offer of --ssh, which can't reach it.
+func (p *ChangePlan) mentionJoin(facts MemberFacts) {
+	nodeWorks := slices.ContainsFunc(facts.Pods, func(pod discover.Pod) bool { return pod.Name == p.Old.Pod && pod.NodeReady })
+	mayBeGone := p.Old.Status == nil && !nodeWorks
+	if facts.Kubeadm && mayBeGone && !p.Offer.IsZero() {
+		p.Offer = command.Textf("if its machine is gone, only remove the member, and join a new machine: %s; otherwise, %s",
+			rerun.Add("--kubeadm-join").Without("--peer-urls"), p.Offer)
 	}
 }
 

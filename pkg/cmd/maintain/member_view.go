@@ -151,7 +151,7 @@ func viewJoining(s *render.Screen, done membership) {
 	if len(done.Machine) > 0 {
 		title := "next, run this on a control plane node, then run the command that it prints on the new machine:"
 		if len(done.Next) > 0 {
-			title = "or, for a new machine: run this on a control plane node, then run the command that it prints on the new machine:"
+			title = "or, for a new machine at that address: run this on a control plane node, then run the command that it prints on the new machine:"
 		}
 		s.Line()
 		s.Line(render.Cell{Text: title, Tone: render.Strong})
