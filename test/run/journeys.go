@@ -28,7 +28,7 @@ const (
 	agentMore    = "Agent AgentChanges AgentInAFolder AgentAlerts AgentOutlivesRepairs"
 	undeleteMore = "UndeleteCases UndeleteFindsTheAgent UndeleteLargeDefinition UndeleteKilled UndeleteThenRelabel EncryptedAtRest"
 	examples     = "Examples"
-	ownClusters  = "Accident EventsCluster EventsMove TuneApplyToTheOnlyMember RecoverWithDefaultTimings RecoverKeepsMachines ReplaceBySSH"
+	ownClusters  = "Accident EventsCluster EventsMove TuneApplyToTheOnlyMember RecoverWithDefaultTimings RecoverKeepsMachines ReplaceBySSH ThreeTroubles"
 	measuring    = "DefragUnderLoad TuneMeasuresDistances TuneAfterAnOutage CopyToACrowdedNode"
 	slowDisk     = "HealthOfASlowDisk"
 
