@@ -15,11 +15,13 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // A backup that is stopped while it waits for its member leaves no files behind.
 func TestSignals(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	// The tests may run under nohup. Children inherit an ignored signal, but not one that is caught.
 	hangUps := make(chan os.Signal, 1)
 	signal.Notify(hangUps, syscall.SIGHUP)

@@ -25,6 +25,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 const space = "kube-system"
@@ -307,6 +308,7 @@ func TestAgentStaysWithItsFolder(t *testing.T) {
 // A folder that the agent has used, and that is gone, is on a share that is not mounted.
 func TestOnlyANewFolderIsCreated(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	for _, test := range []struct {
 		name, node string
 		used       bool

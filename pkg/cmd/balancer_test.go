@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // roundRobin returns the URL of a load balancer that sends each new connection to the next member.
@@ -78,6 +79,7 @@ func (proxied) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, e
 
 func TestProxyIsNamed(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // begun returns the session of a command line whose command has done nothing, or nil if the line is refused.
@@ -39,6 +40,7 @@ var hintedCommand = regexp.MustCompile(`kubectl etcd ([^;\n]*)`)
 // Whichever command meets whichever error, cobra accepts what the hints print, and one of them leads on.
 func TestNoHintIsADeadEnd(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it tries each error with each command")
 	commands, count := allCommands(), 0
 	parsed := func(line string) (c *cobra.Command, err error) {
 		c, rest, _ := commands["etcd"].Find(shellWords(line))

@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func TestUpkeepUsage(t *testing.T) {
@@ -182,6 +183,7 @@ func TestDefragCommandRefuses(t *testing.T) {
 // given.
 func TestUpkeepLeavesItToTheOwner(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it runs many commands against etcds that are down")
 	for _, test := range []struct{ cluster, line, owner, advice string }{
 		{"druid", "defrag -n shoot--garden--prod", "etcd-druid", "defragmentationSchedule"},
 		{"kops", "compact --keep 5m --etcd main", "etcd-manager", "etcd-manager-ctl"},

@@ -19,6 +19,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/docs"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 const repository = "../.."
@@ -34,6 +35,7 @@ var noCommands = map[string]string{
 // says how.
 func TestDocumentedCommands(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it builds the command tree for each line of the docs")
 	s, _, _ := clitest.NewSession(nil)
 	lines, err := docs.Lines(repository, namesOf(newRootCommand(s))...)
 	if err != nil {

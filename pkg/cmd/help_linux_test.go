@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // at80Columns returns what a command line shows on a terminal.
@@ -29,6 +30,7 @@ func at80Columns(t *testing.T, line string) string {
 
 func TestHelpFitsTwoScreensOf80Columns(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it shows each page of the help on a terminal")
 	lines := []string{"options"}
 	for path := range allCommands() {
 		lines = append(lines, "help"+strings.TrimPrefix(path, "etcd"))

@@ -17,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/sweep"
 )
 
@@ -255,6 +256,7 @@ var moreFlags = []string{"--endpoints=e", "--from-file=s.db", "--from-file=s3://
 // Each flag is added to a line of each mode of each command. It is then used, or it gets a message.
 func TestEveryModeWithEveryFlag(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it tries each flag with each mode")
 	s, _, _ := clitest.NewSession(nil)
 	eachCommand(newRootCommand(s), func(c *cobra.Command) {
 		if s.Modes(c) == nil || c.Parent().Name() == "snapshot" { // those are backup and restore

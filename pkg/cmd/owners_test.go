@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 var kubeadmsWords = regexp.MustCompile(`kubeadm|/etc/kubernetes|crictl|%!|''`)
@@ -29,6 +30,7 @@ func wantOwnWords(t *testing.T, line string, more []string, wantCode int, wants 
 
 func TestChangesArePrintedInTheDistributionsWords(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it runs many commands against etcds that are down")
 	const quota = "tune --apply --set quota-backend-bytes=6GiB"
 	for _, test := range []struct {
 		cluster, line string
@@ -71,6 +73,7 @@ func TestTalosAndK0sGetTheirOwnLines(t *testing.T) {
 
 func TestUpkeepNeedsNoOverride(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it runs many commands against etcds that are down")
 	for _, cluster := range []string{"k3s", "rke2", "kubespray", "external"} {
 		for _, line := range []string{"defrag", "compact --keep 5m", "alarm disarm", "member move-leader"} {
 			code, _, stderr := upkeep(t.Context(), line+" --etcd main", clitest.APIServer(t, cluster))

@@ -8,11 +8,13 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	testneeds "github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // While a member is defragmented, its connection stays open but it doesn't answer. Reader then tries
 // the next one.
 func TestReaderSkipsAFrozenMember(t *testing.T) {
+	testneeds.Time(t, "it waits out a limit")
 	thaw := make(chan struct{})
 	frozen := (&etcdtest.Stub{OnStatus: func() (*pb.StatusResponse, error) {
 		<-thaw

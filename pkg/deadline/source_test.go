@@ -19,6 +19,7 @@ import (
 	"golang.org/x/tools/go/packages"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // exceptions are the short fixed limits that are no deadline of a remote call, each with the reason.
@@ -43,6 +44,7 @@ var exceptions = map[string]string{
 
 func TestNoShortDeadlineIgnoresTheTimeout(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it type-checks the module")
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)

@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // A watch through etcdctl ends even if the connection breaks, or hangs, while etcdctl still prints.
 func TestExecWatchEnds(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	for name, last := range map[string]func(context.Context) error{
 		"broken":  func(context.Context) error { return errors.New("the connection broke") },
 		"hanging": func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },

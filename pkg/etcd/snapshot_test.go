@@ -16,6 +16,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func TestSnapshotOfAMember(t *testing.T) {
@@ -157,6 +158,7 @@ func TestSnapshotCancelledAndClosed(t *testing.T) {
 
 // TestSnapshotMemory reads a snapshot that is much larger than the memory that it may use.
 func TestSnapshotMemory(t *testing.T) {
+	needs.Time(t, "it measures the memory for a large input")
 	const size, bound = 64 << 20, 32 << 20
 	message := etcdtest.SnapshotMessages(make([]byte, 32<<10), nil)[0]
 	stub := &etcdtest.Stub{}

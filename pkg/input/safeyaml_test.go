@@ -9,9 +9,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func TestAliases(t *testing.T) {
+	needs.Time(t, "its input is large")
 	long := strings.Repeat("x", 100_000)
 	for _, anchor := range []string{long, "[" + long + "]", "{" + long[:1000] + ": " + long + "}", "!!binary " + long} {
 		for _, use := range []string{"*a", "[*a]", "{b: *a}"} {

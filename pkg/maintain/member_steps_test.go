@@ -65,6 +65,7 @@ func joiningIn(dir string) Joining {
 // in place or moved away, and with the old data, other data or none.
 func TestNodeStepsMoveTheFiles(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it starts many processes")
 	needs.Linux(t, "the commands for a node use its programs")
 	for _, test := range []struct {
 		name     string
@@ -136,6 +137,7 @@ func TestNodeStepsMoveTheFiles(t *testing.T) {
 
 // A kubelet that has not noticed that the manifest is gone may start etcd again.
 func TestNodeStepsWaitForTheKubelet(t *testing.T) {
+	needs.Time(t, "it waits out a limit")
 	needs.Linux(t, "the commands for a node use its programs")
 	t.Parallel()
 	j := joiningIn(t.TempDir())
@@ -154,6 +156,7 @@ func TestNodeStepsWaitForTheKubelet(t *testing.T) {
 // A manifest of another form or another member is not changed, and the command says so.
 func TestNodeStepsRefuseAnotherShape(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it starts many processes")
 	needs.Linux(t, "the commands for a node use its programs")
 	for name, manifest := range map[string]string{
 		"flags in one line":             "spec: {containers: [{command: [etcd, --data-dir=/var/lib/etcd, --name=a]}]}\n",

@@ -17,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 type (
@@ -223,6 +224,7 @@ func TestFollow(t *testing.T) {
 
 func TestAnEndlessAnswerIsRefused(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "its input is large")
 	_, err := testCall.Ask(t.Context(), Callee{Shell: func(_ context.Context, _ string, _ io.Reader, out io.Writer) (err error) {
 		for part := make([]byte, 8<<20); err == nil; {
 			_, err = out.Write(part)

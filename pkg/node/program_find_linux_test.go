@@ -17,6 +17,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // fake returns the ELF header of a static program, and a version as the linker stores it. For any other architecture, it
@@ -178,6 +179,7 @@ func publish(t *testing.T, versions ...string) string {
 }
 
 func TestAfterGoInstall(t *testing.T) {
+	needs.Time(t, "it builds a program")
 	for name, value := range map[string]string{
 		"GOPROXY": publish(t, "v1.0.0", "v1.2.0"), "GOSUMDB": "off", "GOPRIVATE": "none.example", "GONOPROXY": "none.example", "GOFLAGS": "-modcacherw -trimpath",
 		"GOPATH": t.TempDir(), "GOMODCACHE": t.TempDir(), "GOBIN": t.TempDir(), "CGO_ENABLED": "0",

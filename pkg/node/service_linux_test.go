@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node/nodetest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // serviceHost is a node whose unit runs, and has no process.
@@ -64,6 +65,7 @@ func (h serviceHost) release(parts ...Part) {
 
 func TestHoldOfAUnit(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it starts many processes")
 	for kind, parts := range map[Kind][]Part{EtcdService: {Etcd}, K3s: {Etcd, APIServer}} {
 		for _, interrupted := range []string{"", "start --no-block a.service", "stop a.service", "daemon-reload"} {
 			h := newServiceHost(t, kind)
@@ -88,6 +90,7 @@ func TestHoldOfAUnit(t *testing.T) {
 
 func TestK3sStartsEtcdFirst(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it starts many processes")
 	h := newServiceHost(t, K3s)
 	h.hold()
 	if h.release(ControllerManager, Scheduler); h.Wanted() {
@@ -112,6 +115,7 @@ func TestK3sStartsEtcdFirst(t *testing.T) {
 
 func TestKillOfAUnit(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits for a process")
 	h, process := newServiceHost(t, EtcdService), exec.CommandContext(t.Context(), "sleep", "600")
 	if err := process.Start(); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // newHost returns a host with a manifest for one part.
@@ -113,6 +115,7 @@ func TestHoldAfterAChange(t *testing.T) {
 }
 
 func TestEtcdProcess(t *testing.T) {
+	needs.Time(t, "it waits for a process")
 	dir := "--data-dir=" + t.TempDir()
 	pid := testStart(t, "/usr/local/bin/etcd", dir, "--name=node0", "--a=1")
 	for args, want := range map[string]int{`"--name=$(NODE)", --a=1`: pid, `--name=node0, --a=2`: 0, `--name=node0, "--a=$1"`: 0, `--name=node0`: 0} {

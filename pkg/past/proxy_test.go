@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // proxy is etcd's gRPC proxy in front of an empty etcd. It lists itself without an ID, and reports no progress.
@@ -42,6 +43,7 @@ func (proxy) Watch(stream pb.Watch_WatchServer) error {
 
 func TestSilentProxyIsNamed(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func second(n int64) time.Time { return time.Unix(1_800_000_000+n, 0) }
@@ -42,6 +43,7 @@ func TestOneLeaseDatesAll(t *testing.T) {
 }
 
 func TestMemoryIsBounded(t *testing.T) {
+	needs.Time(t, "it measures the memory for a large input")
 	var l TickLog
 	for n := range int64(3 * maxTicks) {
 		l.add([]byte("busy"), tick{n, second(n)})

@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // moveLog restarts a node's etcd with --wal-dir. Like an administrator who has copied it, it leaves the old log behind.
@@ -71,6 +72,7 @@ func (f failsAfter) Err() error {
 // The copying of logs is interrupted at every read. Then the swap is repeated or undone, also with an interruption.
 func TestInterruptedSwapOfLogs(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it writes and syncs many files")
 	for _, logDir := range []string{"log", "etcd/member/log"} {
 		for reads, interrupted := 0, true; interrupted; reads++ {
 			for _, back := range []bool{false, true} {

@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 const (
@@ -130,6 +131,7 @@ func (w *machinesWorld) backTo(backup *machinesWorld, members ...string) (*machi
 
 // TestLives lets machines join and leave, with names, ranges and addresses that are used again, and goes back to any moment.
 func TestLives(t *testing.T) {
+	needs.Time(t, "it tries many random cases")
 	seen := map[Fate]bool{}
 	for seed := range uint64(40) {
 		random, w := rand.New(rand.NewPCG(seed, 0)), newMachinesWorld(t)

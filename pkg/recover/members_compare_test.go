@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // list reads members such as "a=1", "=2" without a name, "c" without an address, and "=4?" for a learner.
@@ -148,6 +149,7 @@ func TestAsk(t *testing.T) {
 
 func TestASlowPeerGetsTheUsersTimeout(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		time.Sleep(askLimit + time.Second/2)
 		w.Header().Set("X-Etcd-Cluster-ID", "7")

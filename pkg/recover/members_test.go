@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // Nodes that were not read in time are not the same as no Nodes.
@@ -30,6 +31,7 @@ func TestUnreadNodesAreAnObstacle(t *testing.T) {
 
 func TestALateEtcdIsNotKnownToBeDown(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	for name, test := range map[string]struct {
 		page http.HandlerFunc
 		want []string

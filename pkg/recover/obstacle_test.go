@@ -283,6 +283,7 @@ func meet(t *testing.T, disks []*disk, count int, limit time.Duration) (found []
 
 func TestMeet(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	authority := certs.NewAuthority("etcd")
 	var disks []*disk
 	for i := range 3 {

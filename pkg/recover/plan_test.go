@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // world is a control plane whose nodes follow the table, with all that may happen to them.
@@ -98,6 +99,7 @@ func (w *world) wrong() string {
 // TestNextIsSafe lets nodes die at any step, lose sight of each other and give up at any time. There are never two
 // clusters, and once all nodes can continue, they end up with the same data.
 func TestNextIsSafe(t *testing.T) {
+	needs.Time(t, "it tries many random cases")
 	ends := map[string]int{}
 	for seed := range uint64(6000) {
 		random := rand.New(rand.NewPCG(seed, 0))

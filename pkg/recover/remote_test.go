@@ -24,6 +24,7 @@ func asks[Q, A any](script string, call node.Call[Q, A]) bool {
 
 // Without a node's member lists, a member could be left out of the recovery, and go on as a second cluster.
 func TestAnotherBuildOnANodeIsRefused(t *testing.T) {
+	needs.Time(t, "it reads the whole test program")
 	needs.Linux(t, "the test's own program stands in for a node's build")
 	program, err := node.ProgramFinder{}.Load(t.Context(), "", nil)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // withoutKubelet returns a node on which one pod runs, and never ends by itself.
@@ -47,6 +48,7 @@ func (p *process) endsWithin(limit time.Duration) bool {
 // TestKillDrained has an API server that never ends by itself. It is killed only after it has closed its port.
 func TestKillDrained(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	r, _ := withoutKubelet(t, apiServerPod)
 	port, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -76,6 +78,7 @@ func TestKillDrained(t *testing.T) {
 // TestKubeletStopsNothing has a pod that is killed only after the kubelet has had its time, and only if that answers.
 func TestKubeletStopsNothing(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	kubelet := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(kubelet.Close)
 	for _, pod := range allPods {
@@ -102,6 +105,7 @@ func TestKubeletStopsNothing(t *testing.T) {
 // TestRescueWithoutKubelet waits for the kubelet as long as it may, and leaves the node as it was.
 func TestRescueWithoutKubelet(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	r, etcd := withoutKubelet(t, etcdPod)
 	r.journal.Node, r.GiveUpAfter, r.since.etcdHeld = *r.Node, time.Second, time.Now().Add(-kubeletTime)
 	if err := r.rescue(t.Context()); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "start its kubelet") {
@@ -115,6 +119,7 @@ func TestRescueWithoutKubelet(t *testing.T) {
 // TestStartedLate has an etcd that the kubelet starts after the node has found it stopped.
 func TestStartedLate(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	r, etcd := withoutKubelet(t, etcdPod)
 	if _, err := r.try(t.Context(), stepWait, &State{Plan: &Plan{}, Phase: Stopped}); err != nil || etcd.endsWithin(time.Second) {
 		t.Fatalf("it was killed although it is not held: %v", err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // options returns the options of a relay on m's node.
@@ -118,6 +119,7 @@ func TestMemberErrorStartsNoPod(t *testing.T) {
 // A relay is replaced before it ends. Its streams continue until then, and its pod is deleted.
 func TestRelayIsReplacedBeforeItEnds(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	k, m, options := startWith(t)
 	options.Lifetime = 24 * time.Second // both run for a part of it, which must outlast a stall
 	r := start(t, options)
@@ -233,6 +235,7 @@ func TestStartInterrupted(t *testing.T) {
 // API server creates it late, answers late, or does not know whether it was created.
 func TestStartInterruptedWhileThePodIsCreated(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	at := func(code int) func(context.Context) int { return func(context.Context) int { return code } }
 	for _, test := range []struct {
 		name   string

@@ -7,10 +7,13 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // A kubelet that has just started, or lost its API server, fails to create a container, and then succeeds.
 func TestAPodIsAwaitedWhileItsKubeletTriesAgain(t *testing.T) {
+	needs.Time(t, "it waits between tries")
 	for _, reason := range []string{"CreateContainerConfigError", "CreateContainerError", "ErrImagePull"} {
 		k, reads := startKube(t, nil), 0
 		k.fate = func(pod *corev1.Pod) bool {

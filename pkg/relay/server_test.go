@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // site is a running relay with the caller that it was started for.
@@ -308,6 +309,7 @@ func TestDialContext(t *testing.T) {
 
 func TestRelayEndsWhenNobodyNeedsIt(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	m := startMember(t, certs.Leaf{}, echo)
 	wantEnd := func(name string, s *site) {
 		t.Helper()

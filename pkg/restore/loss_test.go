@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // lossEvent is a put, or a delete if version is 0.
@@ -289,6 +290,7 @@ func TestLossMark(t *testing.T) {
 
 // TestLossMemory checks the memory that the doc comment of Loss promises.
 func TestLossMemory(t *testing.T) {
+	needs.Time(t, "it measures the memory for a large input")
 	const keys = 100_000
 	finalized := stored(t, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Finalizers: []string{"batch.kubernetes.io/job-tracking"}}})
 	var before, after runtime.MemStats

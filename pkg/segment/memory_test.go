@@ -10,10 +10,13 @@ import (
 	"testing"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // Writing and reading a million events needs only the memory of a few blocks.
 func TestMemory(t *testing.T) {
+	needs.Time(t, "it measures the memory for a large input")
 	const events, most = 1_000_000, 32 << 20
 	// Collect garbage often, so that the heap is close to what is in use.
 	defer debug.SetGCPercent(debug.SetGCPercent(20))

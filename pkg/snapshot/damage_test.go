@@ -18,6 +18,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // bucketWriter is the bucket "key" of a snapshot that a test changes.
@@ -218,6 +219,7 @@ func readBytes(t *testing.T, data []byte) error {
 // crash this package or bbolt, or make them run endlessly.
 func TestOpenSurvivesDamagedPages(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it tries many random cases")
 	good := sample(t)
 	dir, r := t.TempDir(), rand.New(rand.NewSource(3))
 	found := 0

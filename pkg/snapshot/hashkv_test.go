@@ -13,10 +13,13 @@ import (
 	"testing"
 
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // The set must need much less memory than the keys: a big cluster has millions.
 func TestLiveSetMemory(t *testing.T) {
+	needs.Time(t, "it measures the memory for a large input")
 	heap := func() int64 {
 		var m runtime.MemStats
 		runtime.GC()

@@ -14,6 +14,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 type buckets map[string]map[string][]byte
@@ -41,6 +42,7 @@ func TestEveryCountOfEntries(t *testing.T) {
 
 func TestRandomEntries(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it tries many random cases")
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			source := rand.NewChaCha8([32]byte{byte(seed)})

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // compactedAt returns a database with these records that says that it was compacted, whether or not they look so.
@@ -53,6 +54,7 @@ func compactedAt(t *testing.T, finished int64, records []Record) []byte {
 // The result is that of a scan which takes nothing as settled, also if a compaction has left too much, or nothing is alive.
 func TestSettledRecordsChangeNoResult(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it tries many random cases")
 	random, shortcuts := rand.New(rand.NewPCG(1, 2)), map[bool]int{}
 	for range 300 {
 		var records []Record

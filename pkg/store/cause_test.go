@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
@@ -114,6 +115,7 @@ func everyRequest(t *testing.T, bucket *Bucket, want error) {
 
 func TestFailureIsNotAbsence(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits between tries")
 	const html = "<html><body>Not here<br></body></html>"
 	for _, scheme := range schemes {
 		noBucket := map[string]http.HandlerFunc{

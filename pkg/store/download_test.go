@@ -14,6 +14,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
@@ -47,6 +48,7 @@ func deliver(w http.ResponseWriter, r *http.Request, version string, content []b
 
 func TestDownloadResumes(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	content := []byte(strings.Repeat("0123456789", 100))
 	for _, scheme := range schemes {
 		for name, test := range map[string]struct {
@@ -74,6 +76,7 @@ func TestDownloadResumes(t *testing.T) {
 
 func TestDownloadResumesOnlyTheSameBytes(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits between tries")
 	content := []byte(strings.Repeat("0123456789", 100))
 	for _, scheme := range schemes {
 		for says, then := range map[string]http.HandlerFunc{
@@ -105,6 +108,7 @@ func TestDownloadResumesOnlyTheSameBytes(t *testing.T) {
 
 func TestBrokenDownloadIsNoDamage(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits between tries")
 	server, identity := s3.StartFake(t), newIdentity(t)
 	var after atomic.Int64 // each download breaks after so many bytes, and can't be resumed
 	after.Store(-1)
@@ -139,6 +143,7 @@ func TestBrokenDownloadIsNoDamage(t *testing.T) {
 
 func TestRequestsAreRepeated(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	server := s3.StartFake(t)
 	for name, fault := range map[string]http.HandlerFunc{
 		"silent": hang,
@@ -164,6 +169,7 @@ func TestRequestsAreRepeated(t *testing.T) {
 // The writer repeats these uploads itself, and logs each failure.
 func TestWriterLearnsOfTheFirstStall(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	for _, scheme := range schemes {
 		var asked atomic.Int32
 		bucket := openAt(t, scheme, serve(t, func(w http.ResponseWriter, r *http.Request) { asked.Add(1); hang(w, r) }), nil, shortLimit)
@@ -177,6 +183,7 @@ func TestWriterLearnsOfTheFirstStall(t *testing.T) {
 // The server only counts bytes: on a busy machine, a real one can need longer for a part than the limit.
 func TestSlowSourceIsNoStall(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	var received atomic.Int64
 	var complete atomic.Bool
 	bucket := openAt(t, "s3", serve(t, func(w http.ResponseWriter, r *http.Request) {

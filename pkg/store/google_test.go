@@ -21,11 +21,14 @@ import (
 
 	"gocloud.dev/blob"
 	"google.golang.org/api/googleapi"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // TestGoogleGivesUp: without our limits, Google's client would retry forever.
 func TestGoogleGivesUp(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits between tries")
 	for status, want := range map[int]int32{400: 1, 401: 1, 403: 1, 408: 4, 429: 4, 500: 4, 503: 4} {
 		for _, name := range []string{"get", "list", "put", "attributes", "delete"} {
 			t.Run(fmt.Sprint(name, status), func(t *testing.T) {
@@ -159,6 +162,7 @@ func (s *googleSession) serve(w http.ResponseWriter, r *http.Request) {
 
 func TestGoogleUploadInChunks(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "its input is large")
 	content := make([]byte, 2*googleapi.MinUploadChunkSize+5)
 	_, _ = rand.Read(content)
 	sum := binary.BigEndian.AppendUint32(nil, crc32.Checksum(content, crc32.MakeTable(crc32.Castagnoli)))

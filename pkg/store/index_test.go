@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // threeSegments are what the indexes of these tests cover.
@@ -64,6 +65,7 @@ func (s *signing) content(key string) []byte {
 // Whatever is wrong with an index, the segment with the change is read.
 func TestDamagedIndexHidesNothing(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it damages each byte in turn")
 	identity := newIdentity(t)
 	for name, keys := range map[string]Keys{"plain": {}, "encrypted": {Recipients: []age.Recipient{identity.Recipient()}, Identities: []age.Identity{identity}}} {
 		s := newSigning(t, nil)

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
 // The listing of a long timeline has every name once and in order, whatever a server does with start-after.
 func TestListInRanges(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "its input is large")
 	server := s3.StartFake(t)
 	plain := openBehind(t, server, "", time.Minute, func(http.ResponseWriter, *http.Request) bool { return true })
 	a := &Archive{bucket: plain}

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
@@ -122,6 +123,7 @@ func googleKey(t *testing.T, tokenURL, domain string) []byte {
 
 func TestGoogleSignsRequests(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it makes RSA keys")
 	tokens := serve(t, page(200, `{"access_token":"secret","token_type":"Bearer","expires_in":3600}`))
 	for domain, want := range map[string]string{"googleapis.com": "Bearer secret", "cloud.example": "Bearer eyJ"} { // a JWT that the client signs
 		sender := newClient(nil, longLimit)

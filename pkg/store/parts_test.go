@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func readParts(t *testing.T, scheme string, size int, answer http.HandlerFunc) ([]byte, error) {
@@ -25,6 +27,7 @@ func readParts(t *testing.T, scheme string, size int, answer http.HandlerFunc) (
 
 func TestParts(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "its input is large")
 	content := make([]byte, 3*partSize+17)
 	_, _ = rand.Read(content) // never fails
 	var asked atomic.Int32

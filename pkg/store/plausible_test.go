@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // Retention counts only the bases that may be real, whatever else is in the timeline.
@@ -202,6 +203,7 @@ func TestRealSegments(t *testing.T) {
 // changes up to the next.
 func TestPlantedBaseTakesOnePlace(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it tries very many cases")
 	const day = 24 * 60
 	written := func() *Contents { // ten days, a base every 6 hours
 		var bases []Base

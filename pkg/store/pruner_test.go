@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // prune runs a Pruner on a day, and returns its warnings and what it left alone.
@@ -118,6 +119,7 @@ func TestDamagedReplacementDeletesNothing(t *testing.T) {
 
 func TestPruningDownloadsLittle(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it writes and syncs many files")
 	s, keep := newShelf(t), Keep{Last: 10}
 	line, writer := s.timeline(0, "", 0, 1, 2, 3, 4, 5, 6, 7, 8, 9), &Pruner{}
 	for day := 10; day < 30; day++ {

@@ -11,11 +11,13 @@ import (
 	"google.golang.org/api/googleapi"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
 func TestRecordsReplaceNothingInABucket(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it writes and syncs many files")
 	var (
 		written sync.Map
 		locked  atomic.Bool

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // daily returns timelines that continue each other, with a base on each of their days and a segment an hour later.
@@ -147,6 +148,7 @@ func TestRetentionOverTimelines(t *testing.T) {
 // One writer's clock is wrong for a whole timeline, and the pruning's clock may be the same.
 func TestOneWrongClockOverTimelines(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it tries many random cases")
 	const day = 24 * time.Hour
 	for seed := range uint64(2000) {
 		random := rand.New(rand.NewPCG(seed, 0))

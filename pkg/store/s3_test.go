@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
@@ -60,6 +61,7 @@ func refusing(answer http.HandlerFunc, unsupported func(*http.Request) bool) fun
 
 func TestServersThatLackSomething(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "its input is large")
 	server := s3.StartFake(t)
 	conditional := func(r *http.Request) bool { return r.Header.Get("If-None-Match") != "" }
 	for name, passes := range map[string]func(http.ResponseWriter, *http.Request) bool{
@@ -252,6 +254,7 @@ func TestAWSCABundle(t *testing.T) {
 
 func TestCancelledUploadIsAborted(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "its input is large")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var aborted atomic.Bool

@@ -11,6 +11,8 @@ import (
 
 	"filippo.io/age"
 	"golang.org/x/crypto/ssh"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func saveKey(t *testing.T, text string) []string {
@@ -52,6 +54,7 @@ func TestKeysAsPeopleSaveThem(t *testing.T) {
 
 func TestSSHKeyWithAPassphrase(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it hashes a passphrase")
 	block, err := ssh.MarshalPrivateKeyWithPassphrase(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), "", []byte("right"))
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func openTemp(t *testing.T) *Bucket {
@@ -25,6 +27,7 @@ func openTemp(t *testing.T) *Bucket {
 // Opening a pipe blocks like a share whose server is gone.
 func TestSilentFolder(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	bucket := openTemp(t)
 	bucket.share.limit = shortLimit
 	pipe := filepath.Join(bucket.dir, "key")

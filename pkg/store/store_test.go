@@ -29,6 +29,7 @@ import (
 
 // TestContract runs the same tests on every kind of bucket that needs no program.
 func TestContract(t *testing.T) {
+	needs.Time(t, "its input is large")
 	t.Run("memory", func(t *testing.T) {
 		contract(t, &Bucket{Bucket: memblob.OpenBucket(nil), name: "mem"}, testUpload(0))
 	})

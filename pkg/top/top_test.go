@@ -23,6 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func must[T any](value T, err error) func(*testing.T) T {
@@ -318,6 +319,7 @@ func TestEtcdctlSeesOnlyKeysWithASlash(t *testing.T) {
 }
 
 func TestManyFoldersShareARow(t *testing.T) {
+	needs.Time(t, "its input is large")
 	c := newCounter(Options{By: ByResource}, 1)
 	for _, key := range numbered("/%d/state", maxGroups+100) {
 		c.older(snapshot.Record{Key: []byte(key)})

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // limitedFacts are those of three members with a timing, whose round trips are all like rtt.
@@ -23,6 +25,7 @@ func limitedFacts(now Timing, fsync time.Duration, rtt RTT) (f Facts) {
 
 // However high a limit is, it changes a timeout only as the true round trip would, and keeps none that is too short.
 func TestLimitsNeverMislead(t *testing.T) {
+	needs.Time(t, "it tries very many cases")
 	for _, now := range []Timing{{10 * ms, 50 * ms}, {100 * ms, 1000 * ms}, {160 * ms, 1600 * ms}, {500 * ms, 5000 * ms}} {
 		for _, fsync := range []time.Duration{ms, 30 * ms, 250 * ms} {
 			for rtt := ms; rtt < time.Second; rtt *= 3 {

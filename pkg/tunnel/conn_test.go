@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // bothProtocols runs test with WebSocket and with plain SPDY.
@@ -117,6 +119,7 @@ func TestConnReportsTheNodesRefusal(t *testing.T) {
 // If the pod resets the connection, it must not look like a normal end.
 func TestConnResetByThePod(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	bothProtocols(t, func(t *testing.T, change func(*apiServer)) {
 		for _, closesData := range []bool{false, true} {
 			address := startTCP(t, func(c *net.TCPConn) {
@@ -234,6 +237,7 @@ func TestConnDeadlineWakesABlockedRead(t *testing.T) {
 }
 
 func TestConnWriteDeadlineCutsABlockedWrite(t *testing.T) {
+	needs.Time(t, "it waits out a limit")
 	hold := make(chan struct{})
 	address := startTCP(t, func(*net.TCPConn) { <-hold }) // never reads
 	t.Cleanup(func() { close(hold) })
@@ -331,6 +335,7 @@ func ourGoroutines() []string {
 
 func TestConnsDoNotDelayEachOther(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "its input is large")
 	// Every pod sends 2 MiB; one conn is not read.
 	const size = 2 << 20
 	address := startTCP(t, func(c *net.TCPConn) { _, _ = c.Write(make([]byte, size)) })
@@ -359,6 +364,7 @@ func TestConnsDoNotDelayEachOther(t *testing.T) {
 
 func TestDialContextBoundsTheSetUpOnly(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	server := startAPIServer(t, startTCP(t, echo), nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	c, err := server.dialer(t, Options{}).DialContext(ctx, testPod, 2379)

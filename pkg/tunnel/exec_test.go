@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // startExec starts an API server whose containers run commands with run.
@@ -219,6 +220,7 @@ func TestExecReportsAFullDisk(t *testing.T) {
 
 func TestExecTriesAlternativesButStartsOnce(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	runs := 0
 	server := startExec(t, func(*apiServer) {}, func(*http.Request, io.Writer, io.Writer) int {
 		runs++
@@ -241,6 +243,7 @@ func TestExecTriesAlternativesButStartsOnce(t *testing.T) {
 // The addresses of the API servers inside the cluster are often not routable from the user's machine.
 func TestExecWaitsForASlowServer(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	server := startExec(t, func(a *apiServer) {
 		a.refuse = func(*http.Request) *metav1.Status { time.Sleep(1200 * time.Millisecond); return nil }
 	}, func(_ *http.Request, stdout, _ io.Writer) int { _, _ = io.WriteString(stdout, "x"); return 0 })

@@ -70,6 +70,7 @@ func eachUse(t *testing.T, valid func() string, test func(t *testing.T, config *
 }
 
 func TestLoginByAPluginWhoseTokenExpires(t *testing.T) {
+	needs.Time(t, "it starts many processes")
 	needs.Unix(t, "a script as the plugin")
 	const version = "client.authentication.k8s.io/v1"
 	const plugin = `printf '{"kind":"ExecCredential","apiVersion":"` + version + `","status":{"token":"%s"%s}}' "$(cat "$0")" "$1"`

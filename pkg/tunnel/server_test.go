@@ -21,6 +21,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func TestDialReportsWhatTheAPIServerSays(t *testing.T) {
@@ -134,6 +135,7 @@ func closedPort(t *testing.T) string {
 
 func TestDialTriesAlternatives(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	ill := startAPIServer(t, "127.0.0.1:1", func(a *apiServer) {
 		a.refuse = func(*http.Request) *metav1.Status { return newStatus(503, "etcdserver: no leader") }
 	})

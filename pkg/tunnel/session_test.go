@@ -13,6 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/streaming/pkg/httpstream"
 	"k8s.io/streaming/pkg/httpstream/spdy"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // node passes on the streams that it accepts.
@@ -108,6 +110,7 @@ func TestSessionGivesUpASilentPeer(t *testing.T) {
 // stay open. (This test uses real time: the peer waits for mutexes, and synctest's clock stops then.)
 func TestSessionLetsACallerStall(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	const size = 4 * maxBuffers * bufferSize
 	const period = 100 * time.Millisecond
 	c, _ := startSession(t, period, func(data httpstream.Stream) {
@@ -127,6 +130,7 @@ func TestSessionLetsACallerStall(t *testing.T) {
 // session's buffers, the reply arrives only after the caller has read.
 func TestSessionOpensWhileThePodSends(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "its input is large")
 	const size = 4 * maxBuffers * bufferSize
 	near, far := net.Pipe()
 	network := &largeWrites{Conn: far, large: make(chan struct{})}

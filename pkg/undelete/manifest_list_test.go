@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // longList returns a List in YAML with three ConfigMaps, which as a whole is past the limit of an object.
@@ -19,6 +21,7 @@ func longList(indent string) string {
 
 func TestLongList(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "its input is large")
 	const end = "kind: ConfigMapList\nmetadata:\n  resourceVersion: \"\"\n"
 	item := `{"metadata": {"name": "c%d"}, "data": {"text": "` + strings.Repeat("x", maxObject/2) + `"}}`
 	inJSON := fmt.Sprintf(`{"apiVersion": "v1", "items": [`+item+","+item+","+item+`], "kind": "ConfigMapList"}`, 0, 1, 2)
@@ -37,6 +40,7 @@ func TestLongList(t *testing.T) {
 
 func TestLongListWithABadItem(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "its input is large")
 	for item, want := range map[string]string{
 		"- a: b: c\n": "see line 18",
 		"- data: " + strings.Repeat("x", maxObject) + "\n": "more than 4 MiB",

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func configMap(name string) string {
@@ -49,6 +51,7 @@ func TestForms(t *testing.T) {
 }
 
 func TestErrors(t *testing.T) {
+	needs.Time(t, "its input is large")
 	const small = `{"kind":"A","metadata":{"name":"a"}}`
 	repeats := configMap("a") + "a: &a " + strings.Repeat("x", 1<<20) + "\nb: [*a, *a, *a, *a, *a]"
 	large := strings.Repeat("x", maxObject)

@@ -31,6 +31,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 var shop = NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
@@ -517,6 +518,7 @@ func TestReleasedVolume(t *testing.T) {
 // The garbage collector's memory is filled with owners that never existed, and nothing is left of it.
 func TestForget(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "its input is large")
 	client := fake.NewClientset().CoreV1()
 	ended := make(chan error, 1)
 	go func() {

@@ -69,6 +69,7 @@ func TestStoreFaults(t *testing.T) {
 // TestPruneSlowStore: pruning deletes objects in parallel, so a slow store delays it only a little.
 func TestPruneSlowStore(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it writes and syncs many files")
 	server := s3.StartFake(t)
 	const together = 4
 	var deleting atomic.Int32

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/tools/go/packages"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 const module = "github.com/kubectl-etcd/kubectl-etcd"
@@ -44,6 +46,7 @@ var loadToday = sync.OnceValues(func() ([]*packages.Package, error) { return loa
 // today returns the program's packages as they are now.
 func today(t *testing.T) []*packages.Package {
 	t.Helper()
+	needs.Time(t, "it type-checks the module")
 	loaded, err := loadToday()
 	if err != nil {
 		t.Fatalf("load the source, which needs go on the PATH: %v", err)

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // minutes makes the given number of changes, one a minute, with the only writer's clock off by
@@ -27,6 +28,7 @@ func (s *simulated) minutes(n int, offset time.Duration) {
 // TestStateOfATime: there is one change per minute from noon on, so revision 30 is from 12:30.
 func TestStateOfATime(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it writes and syncs many files")
 	year := 365 * 24 * time.Hour
 	for _, test := range []struct {
 		name string
@@ -167,6 +169,7 @@ func TestDamageBesideTheMoment(t *testing.T) {
 // once.
 func TestKeepWithinAfterAWrongClock(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it writes and syncs many files")
 	for _, offset := range []time.Duration{0, 365 * 24 * time.Hour, -365 * 24 * time.Hour, 8 * 24 * time.Hour, -8 * 24 * time.Hour} {
 		t.Run(offset.String(), func(t *testing.T) {
 			s := newSimulated(t, rand.New(rand.NewPCG(1, 1)), 1)
@@ -206,6 +209,7 @@ func TestKeepWithinAfterAWrongClock(t *testing.T) {
 // TestPruneByAClockAhead: the writer prunes its own folder, so one wrong clock dates everything.
 func TestPruneByAClockAhead(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it writes and syncs many files")
 	s := newSimulated(t, rand.New(rand.NewPCG(1, 1)), 1)
 	s.now = s.now.AddDate(10, 0, 0) // later than the files' own times
 	for day := range 40 {
@@ -227,6 +231,7 @@ func TestPruneByAClockAhead(t *testing.T) {
 // TestSegmentThatUnpacksToTooMuch: a small segment contains more versions of one key than history keeps in memory.
 func TestSegmentThatUnpacksToTooMuch(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "its input is large")
 	s := newSimulated(t, rand.New(rand.NewPCG(1, 1)), 1)
 	s.value = make([]byte, 12<<20)
 	s.minutes(12, 0)

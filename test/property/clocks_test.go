@@ -27,6 +27,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // step shifts a clock by minutes to years in either direction, and half of the time corrects
@@ -306,6 +307,7 @@ func (s *simulated) live(days int, wrong bool) {
 // late, retention keeps what it should, and with correct clocks every answer is exact.
 func TestClocksOnlyLabel(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it tries many random cases")
 	seeds, first := seedsOf(t, 10)
 	var asked, exact, open atomic.Int64
 	t.Run("seeds", func(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func names(plan []step) string {
@@ -91,6 +93,7 @@ func TestWhatCIRuns(t *testing.T) {
 }
 
 func TestCIRunsOneJourneyOfEachFeature(t *testing.T) {
+	needs.Time(t, "it reads all journeys many times")
 	plan, features := ciPlan(t, change{everything: true}), featureSteps()
 	if want := "unit race tools drills cluster " + names(features); names(plan) != want {
 		t.Fatalf("%q, want %q", names(plan), want)
@@ -218,6 +221,7 @@ func TestEveryJourneyRunsOnce(t *testing.T) {
 }
 
 func TestEveryToolTestRuns(t *testing.T) {
+	needs.Time(t, "it reads all tests of the module")
 	var want []string
 	for _, tree := range []string{"cmd", "pkg", "test"} {
 		err := fs.WalkDir(os.DirFS("../.."), tree, func(dir string, entry fs.DirEntry, err error) error {
@@ -237,6 +241,7 @@ func TestEveryToolTestRuns(t *testing.T) {
 }
 
 func TestRecoverRunsApart(t *testing.T) {
+	needs.Time(t, "it runs go list")
 	calls := recoverApart(call{dir: "../..", packages: []string{"./pkg/recover", "./pkg/recover/rebuild"}})
 	for i, want := range []string{module + "pkg/recover/rebuild", "./pkg/recover"} {
 		if got, err := calls[i].selected(); err != nil || !slices.Equal(got, []string{want}) {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // sample has the tests that the runner runs here. Those that call first fail only the first time.
@@ -52,6 +54,7 @@ type lab struct {
 
 func newLab(t *testing.T) *lab {
 	t.Helper()
+	needs.Time(t, "it runs go test")
 	l := &lab{dir: t.TempDir()}
 	l.write(t, "go.mod", "module example.com/m\n")
 	l.write(t, "m_test.go", sample)

@@ -15,6 +15,7 @@ import (
 	_ "gocloud.dev/blob/s3blob"
 	"gocloud.dev/gcerrors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
@@ -33,6 +34,7 @@ var serverTests = map[string]func(*testing.T, starter){
 }
 
 func TestFake(t *testing.T) {
+	needs.Time(t, "its input is large")
 	for name, test := range serverTests {
 		t.Run(name, func(t *testing.T) { test(t, s3.StartFake) })
 	}

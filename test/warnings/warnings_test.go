@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // list has a line for each warning: its reason, a tab, its package and its text.
@@ -53,6 +55,7 @@ func check(all []found, listed map[string]string) (faults []string) {
 }
 
 func TestEveryWarningHasATypeAndAReason(t *testing.T) {
+	needs.Time(t, "it parses the whole source")
 	all, err := findAll(os.DirFS("../.."))
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
 
@@ -83,6 +84,7 @@ func inFolder(t *testing.T) (a *store.Archive, notes string) {
 // The store refuses to replace and to delete, as Google's and Azure's do under a retention policy.
 func TestNotesInAWriteOnceBucket(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it writes and syncs many files")
 	server := s3.StartFake(t)
 	var (
 		mu      sync.Mutex
@@ -141,6 +143,7 @@ func TestFirstClaimWins(t *testing.T) {
 }
 
 func TestOldNotesAreDeleted(t *testing.T) {
+	needs.Time(t, "it writes and syncs many files")
 	a, dir := inFolder(t)
 	standby, writer := join(t, a, "standby", true), join(t, a, "writer", true)
 	for range 2 * keptNotes {

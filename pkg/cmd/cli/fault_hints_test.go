@@ -15,6 +15,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // The name may be the mistake, but the location is known.
@@ -35,6 +36,7 @@ func TestNotFoundListsTheUsersLocation(t *testing.T) {
 
 // The file is the right one, so the hint must not ask for another.
 func TestHintsForAKeyWithAPassphrase(t *testing.T) {
+	needs.Time(t, "it hashes a passphrase")
 	recipient, err := age.NewScryptRecipient("right")
 	if err != nil {
 		t.Fatal(err)

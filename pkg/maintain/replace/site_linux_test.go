@@ -8,6 +8,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node/nodetest"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 const (
@@ -36,6 +37,7 @@ func siteWith(t *testing.T, files map[string]string) (root string, read func() *
 // The machine loses its power after each change in turn.
 func TestPreparationIsCutShort(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it writes and syncs many files")
 	pod := manifest("a", "http://127.0.0.1:1", "http://127.0.0.1:3", "ROOT/data")
 	for name, files := range map[string]map[string]string{
 		"pod":         {held: pod},

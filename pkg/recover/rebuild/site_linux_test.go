@@ -26,6 +26,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // testSite is a machine in a folder. Like kubeadm, its stand-in keeps the files that it finds.
@@ -112,6 +113,7 @@ func (s testSite) recoverTo(phase recover.Phase) {
 // other files.
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it writes and syncs many files")
 	first, w := newWorld().mustPlan(t).order, newWorld()
 	w.files[encYAML], w.request.Name = "a newer key", "renamed"
 	second, clean := w.mustPlan(t).order, newSite(t)
@@ -149,6 +151,7 @@ func TestInterrupted(t *testing.T) {
 
 func TestStages(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it writes and syncs many files")
 	s, w := newSite(t), newWorld()
 	o := *w.mustPlan(t).order
 	s.mustFurnish(o)
@@ -178,6 +181,7 @@ func TestStages(t *testing.T) {
 
 func TestObstaclesChangeNothing(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it writes and syncs many files")
 	link := func(from, to string) func(testSite) {
 		return func(s testSite) {
 			s.put("/root/.ssh/x", "")

@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // plane is a cluster in which a restart takes one look, and always passes the leadership on.
@@ -108,6 +109,7 @@ func (p *plane) want(t *testing.T, goal Flags) {
 
 func TestRun(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it is killed at each request in turn")
 	for _, test := range []struct {
 		from []string
 		goal Flags
@@ -260,6 +262,7 @@ func (h host) EtcdProcess(manifest string) int {
 
 func TestJob(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	works := nodecheck.Probe{Quorum: true, Answers: true}
 	pids := 0
 	for name, test := range map[string]struct {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/balancer"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // server behaves like an API server towards the balancer.
@@ -118,6 +119,7 @@ func TestDeadBackendIsSkippedAtOnce(t *testing.T) {
 
 func TestReadyBackendsComeFirst(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits for health checks")
 	a, b := newServer(t, "a"), newServer(t, "b")
 	b.ready.Store(false)
 	address := serve(t, a.address(), b.address())
@@ -142,6 +144,7 @@ func TestNoBackendClosesTheConnection(t *testing.T) {
 // Here, refused connections signal that the machine is down.
 func TestConnectionsOfADeadBackendAreCut(t *testing.T) {
 	t.Parallel()
+	needs.Time(t, "it waits out a limit")
 	backend, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

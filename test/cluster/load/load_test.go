@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // lateAPI serves the namespace's default service account from request number comesAt
@@ -41,6 +42,7 @@ func lateAPI(t *testing.T, comesAt int64) *rest.Config {
 }
 
 func TestRunWaitsForTheServiceAccount(t *testing.T) {
+	needs.Time(t, "it writes for a second")
 	report, err := Run(t.Context(), lateAPI(t, 3), Options{Rate: 200, Duration: time.Second})
 	if err != nil {
 		t.Fatal(err)
