@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -109,9 +110,14 @@ func isCommand(value ast.Expr, names map[string]bool) bool {
 	return name == "command.New" || strings.HasPrefix(name, "rerun.") || names[strings.TrimPrefix(strings.TrimPrefix(name, "cli."), "hint.")]
 }
 
+// parsers has a func for each file's name, which parses it only once.
+var parsers sync.Map
+
+// parseFile returns a tree that the tests share, so none may change it.
 func parseFile(t *testing.T, file string) *ast.File {
 	t.Helper()
-	parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
+	parse, _ := parsers.LoadOrStore(file, sync.OnceValues(func() (*ast.File, error) { return parser.ParseFile(token.NewFileSet(), file, nil, 0) }))
+	parsed, err := parse.(func() (*ast.File, error))()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,6 +128,7 @@ func parseFile(t *testing.T, file string) *ast.File {
 // the cluster and the archive that the flags name.
 func TestPrintedCommandsRun(t *testing.T) {
 	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
+	withoutShells(t)
 	dir := t.TempDir()
 	flags := command.Flags{Cluster: append(reach, "--timeout", "3s"), Archive: []string{"--archive", dir + "/archive", "--archive-name", "test"}}
 	code, recipient, stderr := upkeep(t.Context(), "keygen -o jsonpath={.recipient} -f "+dir+"/key", nil)
@@ -231,6 +238,18 @@ func TestPrintedCommandsRun(t *testing.T) {
 		t.Errorf("only %d commands were found", len(seen))
 	}
 	t.Chdir(t.TempDir()) // the commands run after this function has returned, and some write to their folder
+}
+
+// withoutShells lets sh and ssh fail. Even with --dry-run, recover copies the program to its node, which would be this machine.
+func withoutShells(t *testing.T) {
+	t.Helper()
+	dir := t.TempDir()
+	for _, name := range []string{"sh", "ssh"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\necho this machine is no node >&2\nexit 1\n"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 }
 
 func needsOf(e ast.Expr) (needs command.Needs) {

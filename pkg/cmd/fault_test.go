@@ -3,8 +3,6 @@ package cmd
 import (
 	"fmt"
 	"go/ast"
-	"go/parser"
-	"go/token"
 	"go/types"
 	"io/fs"
 	"path/filepath"
@@ -149,10 +147,7 @@ func TestEverySentinelHasAHint(t *testing.T) {
 	t.Parallel()
 	declared := map[string]bool{}
 	for _, file := range goFiles(t) {
-		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		parsed := parseFile(t, file)
 		for _, name := range errorsNew(parsed) {
 			declared[parsed.Name.Name+"."+name] = true
 		}

@@ -2,7 +2,6 @@ package cmd
 
 import (
 	"go/ast"
-	"go/parser"
 	"go/token"
 	"go/types"
 	"regexp"
@@ -45,10 +44,7 @@ var harmless = map[string]string{
 func TestNoCommandIsPutTogetherUnquoted(t *testing.T) {
 	seen := map[string]bool{}
 	for _, file := range goFiles(t) {
-		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		parsed := parseFile(t, file)
 		for _, value := range unquoted(parsed) {
 			place := parsed.Name.Name + ": " + value
 			if seen[place] = true; harmless[place] == "" {
