@@ -179,7 +179,7 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["s.Hosts"], values["flag"] = values["hosts"], []string{"enable-v2"}
 	values["USER@NODE"] = []string{"root@127.0.0.1"}
 	values["--rebuild"] = []string{"--rebuild", "--archive", dir + "/archive"} // an agent's key file has the location
-	values["n.Member"] = []string{member.Name}
+	values["n.Member"], values["member"] = []string{member.Name}, []string{member.Name}
 	values["own.String()"] = []string{member.ID().String()}
 	values["previous"] = []string{"1"}
 	values["folder"] = []string{"/etc/enc"}
