@@ -46,7 +46,6 @@ var (
 	OutOfDate      = Condition{"if that data is out of date"}
 	OthersDontWork = Condition{"if they don't"}
 	NoOtherQuorum  = Condition{"if no other node has a quorum"}
-	MachinesGone   = Condition{"if those machines are gone"}
 	TakenBack      = Condition{"if the others were taken back on purpose"}
 	NothingNewer   = Condition{"if no node and no backup has newer data"}
 	StaysDown      = Condition{"if etcd can't be brought back there"}

@@ -22,7 +22,12 @@ func FindOddMember() Action {
 
 // LookOnAnyNode is for a cluster of which no member answers.
 func LookOnAnyNode() Action {
-	return say("log in to a control plane node, and run there as root: %s", statusOnNode)
+	return bySite(func(s Site) Action {
+		if s.bySSH() {
+			return ReadLog()
+		}
+		return say("log in to a control plane node, and run there as root: %s", statusOnNode)
+	})
 }
 
 // AskTheRest is for members that were not asked.
@@ -41,7 +46,7 @@ func StartAdded(m etcd.MemberView) Action {
 
 // StartOrReplace is for a member that doesn't answer, if nothing is known of its machine.
 func StartOrReplace(member string) Action {
-	return say("start etcd on %s, or replace it: %s", member, command.New(command.Cluster, "member", "replace", member))
+	return say("start etcd on %s", member).Unless(DataLost, say("replace it: %s", command.New(command.Cluster, "member", "replace", member)))
 }
 
 // mostlyInUse is the share of the quota above which a defragmented database is soon full again.

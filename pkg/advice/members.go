@@ -12,6 +12,12 @@ import (
 // ReplaceMember gives a member the data of the others.
 func ReplaceMember(m etcd.MemberView) Action {
 	return bySite(func(s Site) Action {
+		if s.Main && m.Member != nil && s.isLost(m.Name) {
+			return s.replaceMachine(m)
+		}
+		if inPlace := s.replaceBySSH(m); !inPlace.IsZero() {
+			return inPlace
+		}
 		if s.System.Known() && (s.Access != Endpoints || !s.System.Plain()) { // the command leaves the change to the owner
 			return replaceMember(m).after("get the steps to ")
 		}
@@ -123,7 +129,7 @@ func Rejoin(stray, main string, join Action) Action {
 		switch {
 		case !s.OnNodes():
 			stop = say("stop etcd on %s, and keep its data, which may have writes that the others lack", stray)
-		case s.Access == OnNode:
+		case s.Access == OnNode && !UsesSSH(join.Text(s)):
 			return join.after("%s; then, on %s, ", stop.Text(s), main)
 		}
 		return stop.Then(join)

@@ -14,6 +14,9 @@ func LookOn(machine, purpose string) Action {
 		if !s.hasShell() {
 			return say("%s, in the log of %s: %s", purpose, machine, s.System.Log())
 		}
+		if s.bySSH() {
+			return s.lookBySSH(machine, purpose)
+		}
 		return say("%s, as root on %s: %s", purpose, machine, statusOnNode)
 	})
 }
@@ -134,6 +137,11 @@ func FindSlowRequests() Action {
 	return bySite(func(s Site) Action {
 		return say("see which requests are slow: %s | grep 'apply request took too long'", s.System.WholeLog())
 	})
+}
+
+// ReplaceLearner is for one that does not catch up. A new one would be as slow on the same disk and network.
+func ReplaceLearner(m etcd.MemberView) Action {
+	return bySite(func(s Site) Action { return ReadLog().On(s.Machine(m)).Unless(NothingThere, ReplaceMember(m)) })
 }
 
 // StartUnlessLost is for a member of which it is only known that it is down.

@@ -46,11 +46,15 @@ func ifRecovers(ours Action) Action {
 // Recover starts again from the newest data on the nodes. survivor has such data.
 func Recover(survivor string) Action {
 	return ifRecovers(bySite(func(s Site) Action {
-		if s.Hosts == "" {
+		hosts := s.recoveryHosts()
+		if hosts == "" {
 			return RecoverOn(survivor)
 		}
-		return say("recover from the data that is left: %s", command.New(command.Nothing, "recover", "--ssh", s.Hosts)).
-			Or(say("recover without SSH, on %s: %s", survivor, fromThisNode))
+		remote := say("recover from the data that is left: %s", s.withoutLost(command.New(command.Nothing, "recover", "--ssh", hosts)))
+		if s.bySSH() {
+			return remote
+		}
+		return remote.Or(say("recover without SSH, on %s: %s", survivor, s.withoutLost(fromThisNode)))
 	}))
 }
 
@@ -64,7 +68,9 @@ func OnThisNode(fix string) Action { return say("%s on this node", fix) }
 
 // RecoverOn starts again from the data of one machine.
 func RecoverOn(survivor string) Action {
-	return ifRecovers(say("recover from the data that is left, on %s: %s", survivor, fromThisNode))
+	return ifRecovers(bySite(func(s Site) Action {
+		return say("recover from the data that is left, on %s: %s", survivor, s.withoutLost(fromThisNode))
+	}))
 }
 
 // RecoverFromAnother is Recover if this node has no data, and it is not known which one has.
@@ -83,7 +89,14 @@ func OrRestore(recovery Action) Action {
 }
 
 // RestoreBackup starts again from a backup.
-func RestoreBackup() Action { return ifRecovers(say("restore a backup, on this node: %s", fromBackup)) }
+func RestoreBackup() Action {
+	return ifRecovers(bySite(func(s Site) Action {
+		if hosts := s.recoveryHosts(); s.bySSH() {
+			return say("restore a backup: %s", s.withoutLost(command.New(command.Nothing, "recover", "FILE", "--ssh", hosts)))
+		}
+		return say("restore a backup, on this node: %s", s.withoutLost(fromBackup))
+	}))
+}
 
 // RestoreOwnBackup gives new logs to a cluster that has a quorum. machine has its newest data.
 func RestoreOwnBackup(machine string) Action {
@@ -133,9 +146,9 @@ func AcceptNewCluster() Action {
 // RestoreOrAccept is for a cluster of k3s or RKE2 that may have started empty. On RKE2, recover prints the steps.
 func RestoreOrAccept(annotation string) Action {
 	return bySite(func(s Site) Action {
-		hosts := cmp.Or(s.Hosts, "root@{node}")
+		hosts := cmp.Or(s.recoveryHosts(), "root@{node}")
 		restore := command.New(command.Nothing, "recover", "FILE", "--ssh", hosts)
-		if s.Access == OnNode {
+		if s.Access == OnNode && !s.bySSH() {
 			restore = fromBackup
 		}
 		return say("if your objects are missing, restore a backup from before that: %s", restore).
@@ -147,7 +160,7 @@ func RestoreOrAccept(annotation string) Action {
 // rejoin brings one to this node, and is zero elsewhere. older is one that can't join yet, while this node could join it, or "".
 func KeepOneOf(rejoin Action, older string) Action {
 	return bySite(func(s Site) Action {
-		look := LookOn("the server whose data you want to keep", "see how the others join it")
+		look := lookAlone("the server whose data you want to keep", "see how the others join it")
 		switch {
 		case s.System.ID != distro.K3s:
 			return KeepOne()
@@ -162,7 +175,7 @@ func KeepOneOf(rejoin Action, older string) Action {
 
 // KeepThatOf is for a machine whose etcd is a cluster of its own, and which the others could join.
 func KeepThatOf(machine string) Action {
-	return LookOn(machine, "see how the others join it").If(Condition{"if " + machine + " has the data that you want to keep"})
+	return lookAlone(machine, "see how the others join it").If(Condition{"if " + machine + " has the data that you want to keep"})
 }
 
 // KeepOne is for separate clusters, of which none is more likely than another to have the right data.

@@ -24,12 +24,17 @@ type Site struct {
 	System   distro.System
 	Access   Access
 	Main     bool   // the members are the static pods of kubeadm's main etcd
+	Events   bool   // this node's member is of the etcd for Events
 	Managed  bool   // another tool owns their settings
 	Hosts    string // the value of --ssh for their machines; empty if it is not known
 	Manifest string // the static pod of this node's member, with OnNode
 	PeerPort string // of all members; empty if it is not known, or if they differ
 
 	Learner *etcd.MemberView // the member that is joining, or nil
+	// Lost are the members whose machines have no etcd any more, or are taken to be gone.
+	Lost []etcd.MemberView
+	// Logins are the hosts of --ssh. Access is then OnNode, but this program is not installed on the nodes.
+	Logins []Login
 }
 
 func (s Site) peerPort() string { return cmp.Or(s.PeerPort, "2380") }
@@ -44,6 +49,8 @@ func (s Site) OnNodes() bool { return s.Recovers() || s.Access == Endpoints && s
 func (s Site) TuneFlags() []string {
 	switch {
 	case s.Managed, s.System.Known():
+	case s.Main && s.reachesAll():
+		return []string{"--ssh", s.hostsWithEtcd()}
 	case s.Access == OnNode && s.Main:
 		return []string{"--on-node"}
 	case s.Access == Kubeconfig && s.Main:

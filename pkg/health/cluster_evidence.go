@@ -59,9 +59,3 @@ func (o *Observation) Views() (views []*Observation) {
 func (all Findings) NeedEvidence() bool {
 	return slices.ContainsFunc(all, func(f Finding) bool { return !f.isCheck() && f.State != etcd.Healthy && f.State != etcd.Attention })
 }
-
-// Unexplained reports whether something doesn't work, and no rule knows why.
-func (all Findings) Unexplained() bool {
-	seesSymptom := all[0].rule.scope == ofRaft || all[0].rule.id == storage
-	return all.NeedEvidence() && seesSymptom && !all[0].diagnosed
-}

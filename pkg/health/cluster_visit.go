@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // Visit is the result of observing the cluster on one of its nodes.
@@ -13,6 +15,8 @@ type Visit struct {
 	Login string // as the user has named the node
 	Seen  Fact[*Observation]
 	Hint  string // the next step if nothing was seen
+	// NoEtcd means that the node has answered, and has no manifest or service for etcd. NoData means that it has no data either.
+	NoEtcd, NoData bool
 }
 
 // Name returns the name of the node, or else its login.
@@ -21,6 +25,27 @@ func (v Visit) Name() string {
 		return cmp.Or(seen.Node.Pods[0].Node, seen.Own, v.Login)
 	}
 	return v.Login
+}
+
+// answered reports whether the node was checked.
+func (v Visit) answered() bool { return v.Seen.Value != nil || v.NoEtcd }
+
+// isOf reports whether the node is the machine of a member. Without an observation, only the login tells.
+func (v Visit) isOf(m etcd.MemberView, machine string) bool {
+	var peers []string
+	if m.Member != nil {
+		peers = m.Member.PeerURLs
+	}
+	if seen := v.Seen.Value; seen != nil {
+		if seen.Own == m.Name || seen.Node == nil {
+			return seen.Own == m.Name
+		}
+		own := seen.Node.Pods[0].PeerURLs
+		return len(own) > 0 && slices.Equal(own, peers) || nodecheck.Label(etcd.Member{PeerURLs: own}, nil) == m.Name
+	}
+	host := v.Login[strings.LastIndex(v.Login, "@")+1:]
+	address := distro.Machine{URL: cmp.Or(peers...)}.Address()
+	return host == machine || strings.HasPrefix(host, machine+".") || host == address
 }
 
 // WidestFirst orders the observations of several nodes by how much of the cluster they show.

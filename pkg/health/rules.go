@@ -35,6 +35,7 @@ const (
 	alarmCorrupt RuleID = "corrupt"
 	noWrites     RuleID = "writes"
 	noAnswer     RuleID = "silent"
+	troubled     RuleID = "member"
 	quotaNear    RuleID = "quota"
 )
 
@@ -70,7 +71,7 @@ func allRules() []rule {
 		{id: "alarm", scope: ofAnswers, check: facts.otherAlarms},
 		{id: noWrites, scope: ofAnswers, check: facts.unansweredWrites},
 		{id: "revisions", scope: ofAnswers, check: facts.oddRevisions},
-		{id: "member", scope: ofAnswers, check: facts.troubledMembers},
+		{id: troubled, scope: ofAnswers, check: facts.troubledMembers},
 		{id: "not-asked", scope: ofAnswers, check: facts.unaskedMembers},
 		{id: noAnswer, scope: ofAnswers, check: facts.silentMembers},
 		{id: quotaNear, scope: ofAnswers, check: facts.nearlyFullMembers},
@@ -92,6 +93,7 @@ func allRules() []rule {
 		{id: "placement", scope: ofSettings, after: []RuleID{unsafeRestart}, check: facts.placement},
 		{id: storage, scope: ofKubernetes, check: facts.apiServersWithoutStorage},
 		{id: "outsider", scope: ofKubernetes, check: facts.outsiders},
+		{id: "last-member", scope: ofKubernetes, check: facts.lastMember},
 		{id: "former-server", scope: ofKubernetes, check: facts.formerServers},
 		{id: "stale-cache", scope: ofKubernetes, check: facts.staleCache},
 	}

@@ -225,7 +225,7 @@ func (f facts) silentMembers() []Finding {
 	if f.Tally.Healthy < f.Tally.Quorum {
 		found = asWarning(etcd.Degraded, "there is quorum, but "+namesOf(mute)+" can't be reached from here", advice.FindCause())
 	}
-	found[0].slow = those(mute, timedOut)
+	found[0].slow = slices.DeleteFunc(those(mute, timedOut), f.in(memberNodeDown, memberNoSign, memberNoManifest, memberWasReset))
 	return found
 }
 

@@ -12,6 +12,7 @@ import (
 // cause explains the lead finding. What it leaves empty stays as it is without it.
 type cause struct {
 	text     string
+	seen     string   // what can be seen, if no cause is known
 	more     []string // further causes, which its fix doesn't end
 	depth    depth
 	headline string // replaces a summary that the facts contradict
@@ -66,16 +67,14 @@ func suspects() []suspect {
 		{"outvoted", data, facts.outvoted},
 		{"leftover alarm", data, facts.leftoverAlarm},
 		{"changed machines", symptom, facts.outdatedNodes},
-		{"cut off", symptom, facts.cutOff},
 		{"blocked", symptom, facts.blockedPath},
 		{"client port", symptom, facts.stillLinked},
 		{"handshake", symptom, facts.refusedPeer},
 		{"packets", symptom, facts.lostPackets},
 		{"misnamed caller", symptom, facts.misnamedCaller},
-		{"warning", symptom, facts.otherComplaint},
 		{"hidden", symptom, facts.hidden},
 		{"stalled", symptom, facts.stalled},
-		{"unreachable", symptom, facts.unreachable},
+		{"missing machine", symptom, facts.missingMachines},
 	}
 }
 
@@ -101,6 +100,7 @@ var joinChecks = []string{"H01", "H03", "H04", "H50"}
 // explained returns the lead finding, with its causes and a fix that fits the access.
 func (f facts) explained() []Finding {
 	found := f.lead
+	found.explained = !f.needsCause()
 	if _, apart := f.split(); apart || f.Empty.Value {
 		return []Finding{found}
 	}
@@ -111,6 +111,7 @@ func (f facts) explained() []Finding {
 	}
 	if refused := those(f.failing(), badCertificate); f.leadIs(noAnswer) && len(refused) > 0 && len(refused) == len(f.failing()) {
 		found.Text = "etcd on " + f.machinesOf(refused) + " can't be asked, because the TLS handshake fails"
+		found.explained = true
 	}
 	if f.quorumIsShaky() {
 		found.Level = etcd.LevelCritical
@@ -120,14 +121,16 @@ func (f facts) explained() []Finding {
 	if len(causes) > 0 && causes[0].depth < symptom && len(those(f.Members, fails)) == 1 {
 		found.slow = nil
 	}
+	found.explained = found.explained || len(causes) > 0
 	found.diagnosed = slices.ContainsFunc(causes, func(c cause) bool { return !c.fix.IsZero() })
 	if !found.diagnosed {
 		causes = append(causes, f.causes(states())...)
 	}
 	for _, c := range slices.Backward(causes) {
-		if c.text != "" {
-			found.Causes = slices.Concat([]string{c.text}, c.more, found.Causes)
+		if text := cmp.Or(c.text, c.seen); text != "" {
+			found.Causes = slices.Concat([]string{text}, c.more, found.Causes)
 		}
+		found.explained = found.explained || c.text != ""
 		if !c.fix.IsZero() {
 			found.action, found.explains = c.fix, c.explains
 		}
@@ -137,6 +140,19 @@ func (f facts) explained() []Finding {
 		found.explains = slices.Concat(found.explains, joinChecks)
 	}
 	return []Finding{f.pastObstacles(found)}
+}
+
+// needsCause reports whether the lead finding only says that members or their quorum fail.
+func (f facts) needsCause() bool {
+	switch f.lead.rule.id {
+	case noQuorum, noWrites, noAnswer:
+		return true
+	case "": // etcd works, and [view.learnQuorum] may have found that one node can't use it
+		return f.lead.Level != etcd.LevelOK
+	case troubled: // the others say why
+		return slices.ContainsFunc(f.Members, func(m etcd.MemberView) bool { return fails(m) && hasAnswered(m) }) && f.lead.State == etcd.Degraded
+	}
+	return false
 }
 
 // pastObstacles puts the repair of this node before new data that would not be enough. Without SSH, recover would refuse only

@@ -110,8 +110,8 @@ func (f facts) cutOffJoiner() (cause, bool) {
 		return cause{}, false
 	}
 	return memberCause("etcd on this node has no data, and reaches no port of "+f.machinesOf(away)+
-		": either those machines are off, or a firewall or the network is in the way", f.startOrLook(away...).
-		Or(advice.OrRestore(advice.RecoverFromAnother()).If(advice.MachinesGone))), true
+		": either those machines are off, or a firewall or the network is in the way",
+		f.startOrLook(away...).UnlessGone(away, advice.OrRestore(advice.RecoverFromAnother()))), true
 }
 
 // neverStarted fits a new member that has ended. One that runs without an error waits for the leader, like any other.
@@ -123,7 +123,7 @@ func (f facts) neverStarted() (cause, bool) {
 	if f.Node.Log == nil {
 		return memberCause("etcd does not run on this node, and no log shows why", advice.StartHere().Or(f.lead.action)), f.Node.Process.PID == 0
 	}
-	text, fix := "etcd on this node can't join: "+f.Node.Log.Text, advice.CorrectFlag("initial-cluster", "this node")
+	text, fix := "etcd on this node can't join: "+f.Node.Log.Quote(), advice.CorrectFlag("initial-cluster", "this node")
 	answering := those(f.Members, func(m etcd.MemberView) bool { return m.Status != nil })
 	switch {
 	case f.asksInVain() && f.Node.Kernel.Proxied:

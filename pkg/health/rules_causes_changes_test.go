@@ -30,38 +30,38 @@ func TestChangeThatHasStoppedHalfway(t *testing.T) {
 		nodes     []node
 		change    func(*facts)
 	}{
-		{"Fix: start etcd on node2", "are connected", []node{{}, {}, off}, func(f *facts) { f.Links["node1"] = Known([]etcd.ID{1, 3}) }},
+		{"Fix: switch node2 on", "are connected", []node{{}, {}, off}, func(f *facts) { f.Links["node1"] = Known([]etcd.ID{1, 3}) }},
 		{"member remove node2", "firewall", []node{{}, {}, off}, func(f *facts) { f.ControlPlane.Value = f.ControlPlane.Value[:2] }},
-		{"Fix: start etcd on node2", "no control plane Node", []node{{}, {}, off}, func(f *facts) { f.ControlPlane.Value = nil }},
+		{"Fix: switch node2 on", "no control plane Node", []node{{}, {}, off}, func(f *facts) { f.ControlPlane.Value = nil }},
 		{"if that address is wrong, remove its member", "NAT", []node{{}, {}, off}, added},
 		{"if that address is wrong, recover", "member remove", []node{{}, off}, added},
-		{"Fix: start etcd on node2", "no control plane Node", []node{{}, {}, off}, func(f *facts) {
+		{"Fix: switch node2 on", "no control plane Node", []node{{}, {}, off}, func(f *facts) {
 			f.ControlPlane.Value[2] = ControlNode{Name: "renamed", Address: "10.0.0.3"}
 		}},
 		{"no such host", "switch its machine on", []node{{}, {}, off}, func(f *facts) {
 			added(f)
 			f.Node.Run.Complaints[0].Text = "dial tcp: lookup node2: no such host"
 		}},
-		{"if that shows no cause, compare", "is gone", []node{blank, {}, {}}, func(f *facts) { ended(f); f.Members[0].Member.Name = "" }},
+		{"if that shows no cause, compare", "has no write-ahead log", []node{blank, {}, {}}, func(f *facts) { ended(f); f.Members[0].Member.Name = "" }},
 		{"Fix: correct initial-cluster", "correct the member list", []node{blank, {}, {}}, func(f *facts) {
 			f.Node.Peers = []discover.Peer{{Name: "node1", URLs: []string{"http://localhost:2380"}}}
 		}},
-		{"but this node reaches none of its ports", "is gone", []node{blank, {}, {clientPort: PortDropped}}, func(f *facts) {
+		{"but this node reaches none of its ports", "has no write-ahead log", []node{blank, {}, {clientPort: PortDropped}}, func(f *facts) {
 			waits(f)
 			f.Ports["node2"] = Ports{Client: f.Ports["node2"].Client, Peer: Port{Reach: PortDropped}}
 		}},
-		{"MTU", "is gone", []node{blank, {}, {}}, func(f *facts) { waits(f); f.Node.Run.Stalled = f.At }},
-		{"Fix: ", "is gone", []node{blank, {}, {}}, waits},
+		{"MTU", "has no write-ahead log", []node{blank, {}, {}}, func(f *facts) { waits(f); f.Node.Run.Stalled = f.At }},
+		{"Fix: ", "has no write-ahead log", []node{blank, {}, {}}, waits},
 		{"Fix: back it up, as root on node1", "member replace", []node{blank, {}, {}}, skips},
 		{"Fix: see whether the other members work, as root on node2", "member replace", []node{{}, {}, {clientPort: PortDropped}}, skips},
 		{"if etcd can't be brought back there, recover", "or recover from", []node{{}, stopped, stopped}, func(*facts) {}},
 		{"disk hangs", "address is wrong", []node{{}, {hung: true}, off}, added},
-		{"Fix: start etcd on node1 and node2", "is gone", []node{blank, off, off}, ended},
-		{"if those machines are gone, recover", "member replace", []node{{}, off, off}, func(*facts) {}},
-		{"is gone", "firewall", []node{blank, blank, blank}, ended},
-		{"MTU", "is gone", []node{blank, {clientPort: PortDropped}, {clientPort: PortDropped}}, func(f *facts) { f.Node.Run.Stalled = f.At }},
-		{"NO_PROXY", "is gone", []node{blank, {}, {}}, func(f *facts) { ended(f); f.Members[0].Member.Name, f.Node.Kernel.Proxied = "", true }},
-		{"has node1 at http://localhost:2380", "is gone", []node{blank, stopped}, func(f *facts) {
+		{"Fix: switch node1 and node2 on", "has no write-ahead log", []node{blank, off, off}, ended},
+		{"if they are gone for good, keep them off, and recover", "member replace", []node{{}, off, off}, func(*facts) {}},
+		{"has no write-ahead log", "firewall", []node{blank, blank, blank}, ended},
+		{"MTU", "has no write-ahead log", []node{blank, {clientPort: PortDropped}, {clientPort: PortDropped}}, func(f *facts) { f.Node.Run.Stalled = f.At }},
+		{"NO_PROXY", "has no write-ahead log", []node{blank, {}, {}}, func(f *facts) { ended(f); f.Members[0].Member.Name, f.Node.Kernel.Proxied = "", true }},
+		{"has node1 at http://localhost:2380", "has no write-ahead log", []node{blank, stopped}, func(f *facts) {
 			f.Node.Peers = []discover.Peer{{Name: "node1", URLs: []string{"http://localhost:2380"}}}
 		}},
 		{"Fix: recover from the data that is left, on this node", "start etcd", []node{{}, blank}, func(f *facts) {
@@ -92,7 +92,7 @@ func TestNoSecondLearnerIsAdvised(t *testing.T) {
 // One member that is only stopped gives the survivor a quorum, without any loss.
 func TestLostDataLeadsToAStoppedMemberFirst(t *testing.T) {
 	blank, stopped, off := node{wiped: true}, node{stopped: true}, node{off: true}
-	const recovery = "between the nodes; if those machines are gone, recover from the data that is left"
+	const recovery = " off, and recover from the data that is left"
 	for _, c := range []struct {
 		want    string
 		nodes   []node

@@ -106,10 +106,14 @@ func secondAddress(m etcd.MemberView) (other netip.Addr) {
 	return other
 }
 
-func (f facts) unreachable() (cause, bool) {
+// missingMachines says why machines count as missing. The states have the fix, because that depends on the quorum.
+func (f facts) missingMachines() (cause, bool) {
+	const why = ": either the machine is off, or a firewall or the network is in the way"
+	if down := those(f.failing(), f.in(memberNodeDown)); len(down) > 0 {
+		return cause{text: "Kubernetes says that the Node of " + f.machinesOf(down) + " is not ready" + why}, true
+	}
 	away := those(f.failing(), f.givesNoSign)
-	return cause{text: "this node reaches no port of " + f.machinesOf(away) + ": either the machine is off, or a firewall or the network is in the way"},
-		len(away) > 0
+	return cause{text: "this node reaches no port of " + f.machinesOf(away) + why}, len(away) > 0
 }
 
 // takesPart reports whether a member works with the others, whether or not it answers us. A connection alone doesn't
@@ -150,16 +154,6 @@ func (f facts) peersOf(m etcd.MemberView) (connected, apart []etcd.MemberView, o
 	}
 	links, asked := f.Links[m.Source]
 	return connected, apart, asked && links.Known() && m.Member != nil && m.Status != nil
-}
-
-func (f facts) cutOff() (cause, bool) {
-	for _, m := range f.failing() {
-		if connected, apart, ok := f.peersOf(m); ok && len(apart) > 0 && (len(connected) == 0 || slices.ContainsFunc(apart, etcd.MemberView.Leads)) {
-			return cause{text: fmt.Sprintf("etcd on %s runs, but has no connection to %s: either the network is in the way, or a peer certificate is refused",
-				f.machineOf(m), f.machinesOf(apart))}, true
-		}
-	}
-	return cause{}, false
 }
 
 // stalled fits a member that waits in fsync. It keeps its connections, and the leader that it last knew (etcd-io/etcd#15247).

@@ -48,12 +48,23 @@ func (f facts) explains(fault nodecheck.Fault, own etcd.MemberView) bool {
 	switch {
 	case badCertificate(own): // which may be that of another program
 		return fault.Kind == nodecheck.Certificates || fault.Kind == nodecheck.PortTaken && f.Node.Process.PID == 0
+	case fault.Kind == nodecheck.NoData && f.awaitsData(own):
+		return false
 	case own.Status == nil, fault.Level != "", fault.Kind == nodecheck.DiskHangs:
 		return fault.Stops
 	}
 	// An etcd that answers has got over what ended its last run.
 	blank := own.Status.Revision <= 1 && f.Node.Data.Blank() && (fault.Kind == nodecheck.NoData || fault.Kind == nodecheck.MovedData)
 	return own.Status.Leader == 0 && (fault.Kind == nodecheck.OtherCluster || blank)
+}
+
+// awaitsData reports whether this node's member has started without an error, and the leader has not yet sent it the data.
+// One that had data before ends as soon as the leader reaches it.
+func (f facts) awaitsData(own etcd.MemberView) bool {
+	started := f.Node.Process.PID != 0 && f.Node.Log == nil && !f.Node.Data.Written.IsZero()
+	waits := own.Status == nil && f.Node.Data.Blank()
+	expected := f.hasQuorum() || own.IsLearner()
+	return started && waits && expected
 }
 
 // quorumIsShaky reports whether the quorum may rest on members that are as broken as this node's. An etcd that crashes
@@ -80,6 +91,9 @@ func (f facts) unlisted() (cause, bool) {
 func (f facts) brokenNode() (cause, bool) {
 	fault, found := f.ownFault()
 	c := memberCause(fault.Cause, fault.Fix)
+	if own, _ := f.own(); fault.Kind == nodecheck.DiskFails && f.hasQuorum() {
+		c.fix = f.hereUnless(c.fix, advice.BeyondRepair, f.replace(own))
+	}
 	for i, other := range f.ownFaults() {
 		if i > 0 && other.Kind.Depth() == fault.Kind.Depth() {
 			c.more = append(c.more, other.Cause)
@@ -122,18 +136,22 @@ func (f facts) lostData() (cause, bool) {
 	case own.Unstarted(): // it has no data yet, and so has lost none
 		return cause{}, false
 	case fault.Kind == nodecheck.MovedData:
-		return memberCause(fault.Cause, fault.Fix.Unless(advice.OutOfDate, f.fixForLostData(own))), true
+		return memberCause(fault.Cause, f.hereUnless(fault.Fix, advice.OutOfDate, f.fixForLostData(own))), true
 	case !found || !fault.Fix.IsZero():
 		return cause{}, false
 	case fault.Kind == nodecheck.Other:
 		return memberCause(fault.Cause, advice.Correct("this node").Or(f.orReplace(own))), true
 	case f.Kubeadm && f.Node.Live && f.Node.Process.PID == 0 && f.Node.Log == nil && (f.Node.Run.Member != 0 || f.Node.Run.Blank):
 		// It would have failed on that data, and it would not be started on new data either.
-		c := memberCause(fault.Cause, advice.StartHere().Unless(advice.NothingThere, f.fixForLostData(own)))
+		c := memberCause(fault.Cause, f.hereUnless(advice.StartHere(), advice.NothingThere, f.fixForLostData(own)))
 		c.more = []string{"no log shows that the kubelet has started etcd since then"}
 		return c, true
 	default:
-		return memberCause(fault.Cause, f.fixForLostData(own)), true
+		c := memberCause(fault.Cause, f.fixForLostData(own))
+		if log := f.Node.Log; log != nil && !strings.Contains(fault.Cause, log.Quote()) {
+			c.more = []string{"etcd's log on this node says: " + log.Quote()}
+		}
+		return c, true
 	}
 }
 
@@ -160,6 +178,8 @@ func (f facts) fixForOwn(own etcd.MemberView) (seen string, fix advice.Action) {
 		return "", advice.LookPastPorts().Or(last)
 	case own.Status != nil:
 		return "", advice.ConnectPeers().Or(last)
+	case f.awaitsData(own):
+		return "etcd on this node runs, and has not yet received the data of the others", advice.ConnectPeers().Or(advice.ReadLog())
 	case pid != 0:
 		return "etcd's process on this node runs, but does not answer", advice.Revive(pid).Or(last)
 	case f.Node.Run.Again:

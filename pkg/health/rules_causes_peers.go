@@ -87,22 +87,6 @@ func (f facts) refusedCaller() (cause, bool) {
 	return memberCause("etcd on this node refuses a peer that calls from "+caller+", because that address is not in its certificate", fix), caller != ""
 }
 
-// otherComplaint quotes what this node's etcd logs about a peer whose port is open, if no rule knows these words.
-func (f facts) otherComplaint() (cause, bool) {
-	own, down := f.ownDown()
-	_, refused := f.refusedPeer()
-	_, misnamed := f.misnamedCaller()
-	for _, m := range f.Members {
-		if f.Node == nil || refused || misnamed || f.Ports[m.Source].Peer.Reach != PortOpen || !down && !fails(m) || f.linked(own, m) {
-			continue
-		}
-		if words := f.Node.Run.ComplaintAbout(f.entryOf(m).ID, f.At); words != "" && !strings.Contains(words, "connection refused") { // that is over
-			return cause{text: fmt.Sprintf("the peer port of %s is open, but etcd on this node logs: %s", f.machineOf(m), words)}, true
-		}
-	}
-	return cause{}, false
-}
-
 // lostPackets fits if peers connect, and then large packets don't arrive. A handshake has the first of them.
 func (f facts) lostPackets() (cause, bool) {
 	own, down := f.ownDown()

@@ -47,7 +47,6 @@ func TestWhatKeepsPeersApart(t *testing.T) {
 		},
 		"Fix: open port 2380":          func(f *facts) { servesElsewhere(f, 0, 1, 2) },
 		"NO_PROXY":                     func(f *facts) { complain(f, "Forbidden"); f.Node.Kernel.Proxied = true },
-		"logs: never seen":             func(f *facts) { complain(f, "never seen"); f.stop(1) },
 		"calls from 10.1.1.1":          func(f *facts) { f.Node.Run.Misnamed = nodecheck.Complaint{At: f.At, Text: "10.1.1.1"}; f.stop(0, 1, 2) },
 		"for TLS, as root on node1":    func(f *facts) { f.Node.Run.Misnamed = nodecheck.Complaint{At: f.At, Text: "10.0.0.2"} },
 		"its certificate, so the loss": func(f *facts) { f.Node.Run.Misnamed = nodecheck.Complaint{At: f.At, Text: "10.1.1.1"} },

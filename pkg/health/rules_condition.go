@@ -15,8 +15,12 @@ const (
 	memberUnwell               // it answers, and doesn't work
 	memberRefusesTLS           // it runs, but its certificate or ours is refused
 	memberListens              // a port is open; an etcd that starts without a quorum answers no client
+	memberNoManifest           // its node has answered, and has nothing that starts etcd
+	memberWasReset             // that node has no data either
 	memberStopped              // its machine is on, and refuses connections to the peer port
 	memberWithPeers            // it works with the others, and only we don't reach it
+	memberCutOff               // its node has answered us, but this one reaches none of its ports
+	memberNodeDown             // Kubernetes says that its Node is not ready, and its kubelet doesn't answer
 	memberNoSign               // nothing shows that its machine is on
 	memberSilent               // nothing else is known
 	memberUnasked
@@ -24,7 +28,8 @@ const (
 
 // conditionOf is the one place that classifies a member.
 func (f facts) conditionOf(m etcd.MemberView) condition {
-	switch ports := f.Ports[m.Source]; {
+	ports, visit := f.Ports[m.Source], f.visitOf(m)
+	switch unanswered := ports.Client.Unanswered() && ports.Peer.Unanswered(); {
 	case m.NotAsked:
 		return memberUnasked
 	case m.Healthy:
@@ -35,14 +40,34 @@ func (f facts) conditionOf(m etcd.MemberView) condition {
 		return memberRefusesTLS
 	case ports.Client.Reach == PortOpen, ports.Peer.Reach == PortOpen:
 		return memberListens
+	case visit.NoData:
+		return memberWasReset
+	case visit.NoEtcd:
+		return memberNoManifest
 	case ports.Peer.Reach == PortRefused:
 		return memberStopped
 	case f.takesPart(m), f.reachedByOthers(m):
 		return memberWithPeers
-	case ports.Client.Unanswered() && ports.Peer.Unanswered():
+	case unanswered && visit.answered():
+		return memberCutOff
+	case f.nodeIsDown(m):
+		return memberNodeDown
+	case unanswered:
 		return memberNoSign
 	}
 	return memberSilent
+}
+
+// nodeIsDown reports whether only a machine that is off or cut off explains a member's Node. A kubelet that uses its own
+// node's API server is not ready either once etcd is down there, but it still answers.
+func (f facts) nodeIsDown(m etcd.MemberView) bool {
+	pod := f.Pods[m.Source]
+	if !f.Kubernetes || pod == nil || m.Member == nil {
+		return false
+	}
+	_, logAsked := f.Exits[m.Source]
+	kubeletAnswers := logAsked || m.Hidden()
+	return pod.Node != "" && !pod.NodeReady && !kubeletAnswers
 }
 
 // in returns a test for members that are in one of some conditions.
@@ -53,7 +78,8 @@ func (f facts) in(conditions ...condition) func(etcd.MemberView) bool {
 // runs reports whether a member's process is seen.
 func (f facts) runs(m etcd.MemberView) bool { return f.conditionOf(m) <= memberListens }
 
-func (f facts) givesNoSign(m etcd.MemberView) bool { return f.conditionOf(m) == memberNoSign }
+// givesNoSign reports whether a member's machine may be off.
+func (f facts) givesNoSign(m etcd.MemberView) bool { return f.in(memberNodeDown, memberNoSign)(m) }
 
 // isStartedVoter reports whether a member is listed with a vote, and has run.
 func isStartedVoter(m etcd.MemberView) bool {

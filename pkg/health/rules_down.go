@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
@@ -20,26 +22,21 @@ func (f facts) silentOthers() []etcd.MemberView {
 	})
 }
 
-// orReplace returns the last resort for this node's member, whose data may be good.
+// orReplace returns the last resort for this node's member. Its data may be good, so that has a condition.
 func (f facts) orReplace(own etcd.MemberView) advice.Action {
-	if f.hasQuorum() {
-		return f.replaceIfPossible(own)
+	switch {
+	case f.hasQuorum():
+		return f.replaceIfLost(own)
+	case f.mayHideQuorum(): // a recovery might undo their writes
+		return advice.Recover("this node").If(advice.NoOtherQuorum)
 	}
-	return f.guarded(advice.Recover("this node"))
+	return advice.Recover("this node").If(advice.StaysDownHere)
 }
 
 // mayHideQuorum reports whether enough members for a quorum run without answering, or could be behind a firewall.
 func (f facts) mayHideQuorum() bool {
-	hidden := those(f.silentOthers(), f.in(memberRefusesTLS, memberListens, memberNoSign))
+	hidden := those(f.silentOthers(), f.in(memberRefusesTLS, memberListens, memberCutOff, memberNoSign))
 	return !f.hasQuorum() && len(hidden) >= max(f.Tally.Quorum, 1)
-}
-
-// guarded adds a condition to a recovery that might undo the writes of such a quorum.
-func (f facts) guarded(recovery advice.Action) advice.Action {
-	if f.mayHideQuorum() {
-		return recovery.If(advice.NoOtherQuorum)
-	}
-	return recovery
 }
 
 // failingBesides returns the other voters that don't work.
@@ -82,7 +79,12 @@ func (f facts) mayReplace(m etcd.MemberView) bool {
 	return len(maintain.PlanReplace(f.Overview, m, maintain.ReplaceOptions{With: again, Force: true}).Refusals) == 0
 }
 
-// replaceIfPossible is replace as a last resort. New data doesn't help a member whose certificate is refused.
+// replaceIfLost is replace as a last resort, for a member that shows no damage.
+func (f facts) replaceIfLost(m etcd.MemberView) advice.Action {
+	return f.replaceIfPossible(m).If(advice.DataLost)
+}
+
+// replaceIfPossible is replace, or nothing if that has to wait. New data doesn't help a member whose certificate is refused.
 func (f facts) replaceIfPossible(m etcd.MemberView) advice.Action {
 	if badCertificate(m) || f.Tally.Healthy < f.Tally.Quorum || len(f.learnersBesides(m)) > 0 {
 		return advice.Action{}
@@ -95,9 +97,10 @@ func (f facts) fixForLostData(own etcd.MemberView) advice.Action {
 	if !f.mayHideQuorum() {
 		return f.fixFromKnownData(own)
 	}
-	running := those(f.silentOthers(), f.runs)
+	running := those(f.silentOthers(), f.in(memberRefusesTLS, memberListens, memberCutOff))
 	if len(running) == 0 {
-		return f.startOrLook(those(f.silentOthers(), f.givesNoSign)...).Unless(advice.MachinesGone, f.fixFromKnownData(own))
+		away := those(f.silentOthers(), f.givesNoSign)
+		return f.startOrLook(away...).UnlessGone(away, f.fixFromKnownData(own))
 	}
 	look := advice.LookOn(f.machineOf(running[0]), "see whether the other members work")
 	return look.Unless(advice.OthersDontWork, f.fixFromKnownData(own))
@@ -147,7 +150,7 @@ func (f facts) recoverIfNeeded(survivors int, recovery advice.Action) advice.Act
 	case len(unseen) > 0 && survivors+len(unseen) >= f.Tally.Quorum:
 		return advice.LookOn(f.machinesOf(unseen), "see why etcd doesn't answer").Unless(advice.FewerHaveData(f.Tally.Quorum), recovery)
 	case len(away) > 0: // a recovery would refuse to go on without them
-		return f.startOrLook(away...).Unless(advice.MachinesGone, recovery)
+		return f.startOrLook(away...).UnlessGone(away, recovery)
 	}
 	return recovery
 }
@@ -195,7 +198,7 @@ func (f facts) storedPeer(name string) string {
 	return ""
 }
 
-// regainQuorum returns the fix for a lost quorum, or nothing if that of package etcd is as good.
+// regainQuorum returns the fix for a lost quorum, or nothing if that of the lead finding is as good.
 func (f facts) regainQuorum() advice.Action {
 	down := f.silentOthers()
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return m.Status != nil && !m.Status.Learner })
@@ -217,13 +220,16 @@ func (f facts) regainQuorum() advice.Action {
 	} else if f.Node == nil {
 		survivor = "a machine that still has its data"
 	}
-	when := advice.StaysDown                          // a recovery refuses for what only their nodes show, such as a wrong flag
-	if len(those(down, f.givesNoSign)) == len(down) { // behind a firewall, they may have the quorum
-		when = advice.MachinesGone
-	} else if f.mayHideQuorum() {
-		when = advice.NoOtherQuorum
+	recovery := advice.Recover(survivor)
+	switch away, reset := those(down, f.givesNoSign), those(down, f.in(memberWasReset)); {
+	case len(reset) == len(down):
+		return recovery
+	case len(away)+len(reset) == len(down): // behind a firewall, they may have the quorum
+		return f.startOrLook(away...).UnlessGone(away, recovery)
+	case f.mayHideQuorum():
+		return f.startOrLook(down...).Or(recovery.If(advice.NoOtherQuorum))
 	}
-	return f.startOrLook(down...).Or(advice.Recover(survivor).If(when))
+	return f.startOrLook(down...).Or(recovery.If(advice.StaysDown)) // it refuses for what only their nodes show, such as a wrong flag
 }
 
 // startOrLook returns the first things to try for members on other nodes. It doesn't say to start one that runs.
@@ -231,10 +237,16 @@ func (f facts) startOrLook(down ...etcd.MemberView) advice.Action {
 	if at := slices.IndexFunc(down, badCertificate); at >= 0 {
 		return advice.CheckCertificates(f.machineOf(down[at]))
 	}
-	stopped := those(down, func(m etcd.MemberView) bool { return !f.runs(m) && !f.hungUp(m) })
-	if len(stopped) == 0 && len(those(down, f.visited)) == len(down) {
-		return advice.ReadLog()
+	if at := slices.IndexFunc(down, f.in(memberNoManifest)); at >= 0 {
+		return advice.Worded(command.Textf("%s", f.visitOf(down[at]).Hint)).On(f.machineOf(down[at]))
 	}
+	if apart := those(down, f.in(memberCutOff)); len(apart) > 0 {
+		return advice.OpenPath(f.machinesOf(apart))
+	}
+	if away := those(down, f.givesNoSign); len(away) > 0 && len(away) == len(down) {
+		return advice.SwitchOn(f.machinesOf(away), !f.Kubernetes, !f.hasQuorum())
+	}
+	stopped := those(down, func(m etcd.MemberView) bool { return !f.runs(m) && !f.hungUp(m) })
 	if !slices.ContainsFunc(stopped, func(m etcd.MemberView) bool { return f.conditionOf(m) != memberStopped || f.visited(m) }) {
 		return advice.LookAtSilent(f.machinesOf(down), f.machinesOf(stopped))
 	}
@@ -268,6 +280,9 @@ func (f facts) isJoining(endpoint etcd.MemberView) bool {
 	})
 }
 
+// inDataDir matches an error about a path in the folder that etcd keeps in its data directory.
+var inDataDir = regexp.MustCompile(`/member[/:]`)
+
 // bringBack returns the cause and the fix for a member on another node that doesn't work, while the rest has a quorum.
 func (f facts) bringBack() (cause string, fix advice.Action) {
 	at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return !m.Healthy && !m.NotAsked && !f.onlyStored(m) && !f.notStored(m) })
@@ -295,16 +310,24 @@ func (f facts) bringBack() (cause string, fix advice.Action) {
 	case m.Member == nil, m.Status != nil && !f.onNodes():
 		return "", fix
 	case m.Status != nil:
-		return "", advice.LookOn(f.machineOf(m), "see why").Or(f.replaceIfPossible(m))
+		return "", advice.LookOn(f.machineOf(m), "see why").Or(f.replaceIfLost(m))
+	case f.conditionOf(m) == memberWasReset:
+		return "", advice.AfterReset(f.machineOf(m), f.replace(m))
+	case f.givesNoSign(m):
+		return "", f.startOrLook(m).UnlessGone([]etcd.MemberView{m}, f.replaceIfPossible(m))
 	case exit == nil && f.mayOnlyBeShut(m):
-		return "", f.startOrLook(m).Unless(advice.ItRuns, advice.ReachBothPorts(f.machineOf(m))).Or(f.replaceIfPossible(m))
+		return "", f.startOrLook(m).Unless(advice.ItRuns, advice.ReachBothPorts(f.machineOf(m))).Or(f.replaceIfLost(m))
 	case exit == nil:
-		return "", f.startOrLook(m).Or(f.replaceIfPossible(m))
+		return "", f.startOrLook(m).Or(f.replaceIfLost(m))
 	}
 	fault := exit.Fault(f.machineOf(m), f.System.Config())
 	switch {
+	case exit.OtherMembers(): // etcd compares the lists only if it has no write-ahead log (server/v3 etcdserver, bootstrapExistingClusterNoWAL)
+		return "etcd on " + f.machineOf(m) + " has no data, so it starts like a new member; " + fault.Cause, f.replace(m)
+	case fault.Kind == nodecheck.DiskFails, fault.Kind == nodecheck.Other && inDataDir.MatchString(exit.Text):
+		return fault.Cause, advice.CheckDisk(f.machineOf(m)).Unless(advice.BeyondRepair, f.replace(m))
 	case fault.Kind == nodecheck.Other:
-		return fault.Cause, advice.Correct(f.machineOf(m)).Or(f.replaceIfPossible(m))
+		return fault.Cause, advice.Correct(f.machineOf(m)).Or(f.replaceIfLost(m))
 	case fault.Fix.IsZero():
 		return fault.Cause, f.replace(m)
 	}

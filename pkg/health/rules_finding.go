@@ -24,6 +24,7 @@ type Finding struct {
 	blocks    Operation     // these must wait
 	warns     Operation     // these are risky, but may go on
 	waits     bool          // another finding has to be fixed first
+	explained bool          // a cause is known, or it needs none
 	diagnosed bool          // its fix is for a cause, and not only for etcd's state
 	needsData bool          // it leads to new data, perhaps after a repair of the node
 	rule      rule
@@ -107,6 +108,18 @@ func operationOf(c command.Command) Operation {
 
 // Findings are the result of [Evaluate].
 type Findings []Finding
+
+// Unexplained reports whether the first finding is that members, their quorum or an API server fail, and no rule knows why.
+func (all Findings) Unexplained() bool {
+	first := all[0]
+	if seesSymptom := first.rule.scope == ofRaft || first.rule.id == storage; !seesSymptom || first.explained || first.diagnosed {
+		return false
+	}
+	return !slices.ContainsFunc(all[1:], func(other Finding) bool {
+		stopsMembers := slices.ContainsFunc(other.explains, func(check string) bool { return slices.Contains(memberChecks, check) })
+		return !other.isCheck() && (stopsMembers || other.Level == etcd.LevelCritical)
+	})
+}
 
 // Blocking returns the findings for which an operation must be refused.
 func (all Findings) Blocking(op Operation) Findings {

@@ -68,7 +68,7 @@ func (f facts) learners() (all []Finding) {
 			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, m.Name+" is still a learner: it has no vote, and serves no API server",
 				advice.Promote(m)))
 		case f.Running[m.Source].Value > catchUpTime:
-			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, m.Name+" is a learner that does not catch up", advice.ReplaceMember(m)))
+			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, m.Name+" is a learner that does not catch up", advice.ReplaceLearner(m)))
 		case f.Tally.Voters%2 == 0: // the fix for that would be a second learner, which etcd refuses
 			all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, m.Name+" is a learner that is catching up",
 				advice.AwaitLearner(m)))

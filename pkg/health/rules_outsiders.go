@@ -43,7 +43,11 @@ func (f facts) outsiders() (all []Finding) {
 		if n.Late {
 			text += ", and it is not known whether it runs an etcd of its own: it did not answer in time (if it is only slow, raise --timeout)"
 		}
-		all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, text, advice.AddNode(n.Name, peers)))
+		fix := advice.AddNode(n.Name, peers)
+		if f.Tally.Voters == 1 {
+			fix = advice.ReplaceNode(n.Name, peers)
+		}
+		all = append(all, newFinding(etcd.Degraded, etcd.LevelWarning, text, fix))
 	}
 	for _, n := range f.ControlPlane.Value {
 		if n.Refused.Value != "" {
@@ -52,6 +56,30 @@ func (f facts) outsiders() (all []Finding) {
 		}
 	}
 	return all
+}
+
+// lastMember finds the only member of a cluster that has had more, as after a recovery without the others. Its
+// initial-cluster still names those that were there when it joined.
+func (f facts) lastMember() []Finding {
+	if len(f.Members) != 1 || !f.Members[0].Healthy || len(f.Outsiders()) > 0 {
+		return nil
+	}
+	m := f.Members[0]
+	list := f.Flags[m.Source].Value["initial-cluster"]
+	if pod := f.Pods[m.Source]; pod != nil {
+		list = pod.Settings["initial-cluster"].Value
+	}
+	var names []string
+	for entry := range strings.SplitSeq(list, ",") {
+		if name, _, ok := strings.Cut(entry, "="); ok && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if len(names) < 2 || f.Managed { // its owner decides on the number
+		return nil
+	}
+	text := fmt.Sprintf("only %s is left, so any failure stops etcd; its initial-cluster names %s", m.Name, etcd.Count(len(names), "member"))
+	return asWarning(etcd.Attention, text, advice.JoinMachines())
 }
 
 // twinOf returns another Node that has the address of n, and a working member that is listed there.

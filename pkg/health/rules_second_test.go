@@ -32,7 +32,7 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 		"damaged, and a machine gives no sign": {func(f *facts) {
 			damage(f, 0, 2)
 			reach(f, "node2", PortDropped, PortDropped)
-		}, "damaged", "start etcd on node2"},
+		}, "damaged", "switch node2 on"},
 		"damaged, and another is stopped behind a firewall": {func(f *facts) {
 			damage(f, 0, 2)
 			reach(f, "node2", PortRefused, PortDropped)
@@ -79,7 +79,7 @@ func TestASecondFactChangesTheFirstStep(t *testing.T) {
 			f.onNode().Data.Written = time.Time{}
 			f.System.ID, f.Kubeadm, f.Node.Distro = distro.K3s, false, string(distro.K3s)
 			f.stop(0)
-		}, "is gone", "as root on node1, get the steps to replace it"},
+		}, "has no write-ahead log", "as root on node1, get the steps to replace it"},
 		"a new cluster has passed the revision of the only data": {func(f *facts) {
 			f.onNode()
 			f.Disagree, f.Empty, f.Probed = true, Known(true), "node1"

@@ -9,10 +9,11 @@ import (
 
 // siteOf returns where the fixes for an observation are carried out.
 func siteOf(o *Observation) advice.Site {
-	s := advice.Site{System: o.System, Main: o.Kubeadm, Managed: o.Managed, PeerPort: facts{Observation: o}.peerPort()}
+	f := facts{Observation: o}
+	s := advice.Site{System: o.System, Main: o.Kubeadm, Managed: o.Managed, PeerPort: f.peerPort()}
 	switch {
 	case o.Node != nil:
-		s.Access, s.Manifest = advice.OnNode, o.Node.Manifest
+		s.Access, s.Manifest, s.Events = advice.OnNode, o.Node.Manifest, o.Node.Name == "events"
 	case o.Kubernetes:
 		s.Access = advice.Kubeconfig
 	}
@@ -20,9 +21,37 @@ func siteOf(o *Observation) advice.Site {
 		s.Learner = &o.Members[at]
 	}
 	if o.Node == nil || len(o.Members) != 1 { // the only machine needs no SSH to itself
-		s.Hosts = facts{Observation: o}.sshHosts()
+		s.Hosts = f.sshHosts()
+	}
+	if len(o.Visits) > 0 {
+		s.Logins, s.Lost = f.logins(), those(o.Members, f.in(memberWasReset))
 	}
 	return s
+}
+
+// logins returns the hosts of --ssh, and then the members on none of them.
+func (f facts) logins() (all []advice.Login) {
+	for _, v := range f.Visits {
+		login := advice.Login{Host: v.Login, Machine: v.Name(), Answered: v.answered(), HasEtcd: v.Seen.Known() && v.Seen.Value.Node != nil}
+		if at := slices.IndexFunc(f.Members, func(m etcd.MemberView) bool { return v.isOf(m, f.machineOf(m)) }); at >= 0 {
+			login.Machine, login.Member = f.machineOf(f.Members[at]), f.Members[at].Name
+		}
+		all = append(all, login)
+	}
+	for _, m := range f.Members {
+		if !m.Unstarted() && f.visitOf(m).Login == "" {
+			all = append(all, advice.Login{Machine: f.machineOf(m), Member: m.Name})
+		}
+	}
+	return all
+}
+
+// hereUnless is [advice.Action.Unless] for a step on this node. [view.placed] names no node for a way that has --ssh.
+func (f facts) hereUnless(step advice.Action, when advice.Condition, other advice.Action) advice.Action {
+	if own, _ := f.own(); len(f.Visits) > 0 && advice.UsesSSH(other.Text(siteOf(f.Observation))) {
+		step = step.On(f.machineOf(own))
+	}
+	return step.Unless(when, other)
 }
 
 // peerPort returns the port that all members' peer URLs have, or "".

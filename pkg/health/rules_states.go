@@ -24,7 +24,8 @@ func (f facts) ownMemberDown() (cause, bool) {
 	if !down {
 		return cause{}, false
 	}
-	return memberCause(f.fixForOwn(own)), true
+	seen, fix := f.fixForOwn(own)
+	return cause{seen: seen, fix: fix, explains: memberChecks}, true
 }
 
 func (f facts) allSilent() bool {

@@ -28,7 +28,7 @@ func kubeadm(n int) *facts {
 			Member: &etcd.Member{ID: etcd.ID(i + 1), Name: name, PeerURLs: peers},
 			Status: &etcd.Status{ClusterID: 9, MemberID: etcd.ID(i + 1), Leader: 1, Revision: 50, RaftIndex: 900},
 		})
-		f.Pods[name] = &discover.Pod{Node: name, Manifest: "etcd", DataDir: "/var/lib/etcd", PeerURLs: peers, Settings: discover.Settings{
+		f.Pods[name] = &discover.Pod{Node: name, NodeReady: true, Manifest: "etcd", DataDir: "/var/lib/etcd", PeerURLs: peers, Settings: discover.Settings{
 			"name": {Value: name, From: discover.FromFlag}, "data-dir": {Value: "/var/lib/etcd", From: discover.FromFlag},
 		}}
 		f.ControlPlane.Value = append(f.ControlPlane.Value, ControlNode{Name: name})
@@ -203,7 +203,8 @@ func TestJudge(t *testing.T) {
 			f.Disagree, f.Members[2].Healthy, f.Members[2].Status.Leader, f.Members[2].Status.Revision = true, false, 0, 900
 		}, critical, "node0 is a cluster of its own at revision 50; node2 has later data", "on node2: kubectl etcd recover"},
 		{"wiped, and no other member is known", 1, func(f *facts) { f.onNode().Data.Written = time.Time{}; f.stop(0) },
-			critical, "is gone", "on another node that works: kubectl etcd member replace node0 --on-node; if there are none, or none has its data, restore"},
+			critical, "has no write-ahead log",
+			"on another node that works: kubectl etcd member replace node0 --on-node; if there are none, or none has its data, restore"},
 		{"empty, with data elsewhere", 1, func(f *facts) { f.onNode().Elsewhere.Dir, f.Empty.Value = "/data", true },
 			critical, "the data is in /data", "back to /data"},
 		{"the API server can't connect", 3, func(f *facts) {
@@ -264,16 +265,16 @@ func TestJudge(t *testing.T) {
 		{"live data, on a node", 3, func(f *facts) { f.onNode(); f.fill(maintain.Contents{Stored: 99 << 20}) }, critical, "live data", "=256MiB --on-node"},
 
 		{"another is down", 3, func(f *facts) { f.stop(2) },
-			warning, "", "on node2: kubectl etcd status --on-node; or replace it: kubectl etcd member replace node2"},
+			warning, "", "on node2: kubectl etcd status --on-node; or if its data or its machine is lost, replace it: kubectl etcd member replace node2"},
 		{"its log says why", 3, func(f *facts) {
 			f.stop(2)
 			f.Exits = of("node2", &nodecheck.Exit{Kind: nodecheck.DiskFull, Text: "no space left"})
 		}, warning, "no space left", "free space on the disk of node2"},
 		{"removed", 3, func(f *facts) { f.onNode(); f.stop(0); f.Members[0].Member = nil },
 			warning, "not in the member list", "member add node0 --peer-urls https://10.0.0.1:2380"},
-		{"wiped, with a quorum", 3, func(f *facts) { f.onNode().Data.Written = time.Time{}; f.stop(0) }, warning, "is gone", "member replace node0"},
+		{"wiped, with a quorum", 3, func(f *facts) { f.onNode().Data.Written = time.Time{}; f.stop(0) }, warning, "has no write-ahead log", "member replace node0"},
 		{"wiped, with a survivor", 3, func(f *facts) { f.onNode().Data.Written = time.Time{}; f.stop(0, 1) },
-			critical, "is gone", "on node2: kubectl etcd recover --on-node --from-this-node"},
+			critical, "has no write-ahead log", "on node2: kubectl etcd recover --on-node --from-this-node"},
 		{"damaged, with a setting that recover refuses", 1, func(f *facts) {
 			f.onNode().Data.Damaged, f.Obstacles = true, []nodecheck.Obstacle{{Problem: "no etcd is at its etcd-servers", Fix: "correct etcd-servers"}}
 			f.stop(0)
@@ -302,7 +303,7 @@ func TestJudge(t *testing.T) {
 		{"wiped, and the others run unseen", 3, func(f *facts) {
 			f.onNode().Data.Written, f.Members[1].Err, f.Members[2].Err = time.Time{}, etcd.ErrExpired, etcd.ErrExpired
 			f.stop(0, 1, 2)
-		}, critical, "is gone", "on node1: kubectl etcd status --on-node; if they don't, recover"},
+		}, critical, "has no write-ahead log", "on node1: kubectl etcd status --on-node; if they don't, recover"},
 		{"no log", 1, func(f *facts) { f.onNode(); f.stop(0) }, critical, "no log shows why", "journalctl"},
 		{"another CA", 3, func(f *facts) {
 			f.onNode()

@@ -150,7 +150,7 @@ func troubles() []rulesTrouble {
 	all := []rulesTrouble{
 		{node{off: true}, "machine is off", ""},
 		{node{stopped: true}, "start etcd on|does not run", ""},
-		{node{wiped: true}, "is gone|see why etcd doesn't answer", "data in .* is gone"},
+		{node{wiped: true}, "has no write-ahead log|see why etcd doesn't answer", "has no write-ahead log"},
 		{node{hung: true}, "disk hangs", "disk hangs"},
 		{node{otherCA: true}, "another CA|certificates|see why etcd doesn't answer", "another CA"},
 	}
@@ -189,7 +189,7 @@ func TestTheNamedCauseIsTheTrueOne(t *testing.T) {
 // With any troubles on three machines, no cause is claimed that is not there, and no member that runs is to be started.
 func TestNoFactIsContradicted(t *testing.T) {
 	all := append(troubles(), rulesTrouble{})
-	start, claims := regexp.MustCompile(`Fix: start etcd on ([^;,]*)`), map[string]*regexp.Regexp{}
+	start, claims := regexp.MustCompile(`Fix: (start etcd on|switch) ([^;,]*)`), map[string]*regexp.Regexp{}
 	for _, one := range all {
 		claims[one.claimed] = regexp.MustCompile(one.claimed)
 	}
@@ -216,7 +216,7 @@ func TestNoFactIsContradicted(t *testing.T) {
 
 func TestANodeWithAnotherCAHasLostNoData(t *testing.T) {
 	said := words(world{nodes: []node{{otherCA: true, wiped: true}, {}, {}}}.observe(t).judge())
-	if !strings.Contains(said, "another CA") || strings.Contains(said, "recover") || strings.Contains(said, "is gone") {
+	if !strings.Contains(said, "another CA") || strings.Contains(said, "recover") || strings.Contains(said, "has no write-ahead log") {
 		t.Error(said)
 	}
 }

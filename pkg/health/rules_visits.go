@@ -7,7 +7,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 )
 
@@ -23,10 +22,12 @@ type view struct {
 // of a member that fails on the cause.
 func evaluateVisits(widest facts, checks []rule) (all Findings) {
 	var views []view
+	withoutEtcd := those(widest.Members, widest.in(memberNoManifest, memberWasReset))
 	for _, visit := range widest.Visits {
-		if visit.Seen.Known() {
+		switch {
+		case visit.Seen.Known():
 			views = append(views, viewFrom(visit, widest))
-		} else {
+		case !slices.ContainsFunc(withoutEtcd, func(m etcd.MemberView) bool { return widest.visitOf(m).Login == visit.Login }):
 			all = append(all, unvisited(visit))
 		}
 	}
@@ -35,7 +36,11 @@ func evaluateVisits(widest facts, checks []rule) (all Findings) {
 			parallel.FalseFirst(b.main.diagnosed, a.main.diagnosed), parallel.FalseFirst(b.isDown(), a.isDown()),
 			parallel.FalseFirst(replacesData(a.main.Fix), replacesData(b.main.Fix)))
 	})
-	all = slices.Concat(Findings{etcdItself(views)}, distinct(views), all)
+	main := etcdItself(views)
+	for _, m := range withoutEtcd {
+		main.Causes, main.explained = append(main.Causes, On([]string{widest.machineOf(m)}, widest.visitOf(m).Seen.Reason)), true
+	}
+	all = slices.Concat(Findings{main}, distinct(views), all)
 	if !slices.ContainsFunc(all, func(f Finding) bool { return f.rule.id == split || f.rule.id == empty }) {
 		all = append(all, strangers(views)...)
 	}
@@ -86,13 +91,19 @@ func (f facts) isOwn(m etcd.MemberView) bool {
 	return m.Name == f.Own || joinsHere
 }
 
-// visited reports whether --ssh has a result from a member's node, so that looking there shows nothing new.
-func (f facts) visited(m etcd.MemberView) bool {
-	return slices.ContainsFunc(f.Visits, func(v Visit) bool {
-		seen := v.Seen.Value
-		return v.Seen.Known() && (seen.Own == m.Name || seen.Node != nil && nodecheck.Label(etcd.Member{PeerURLs: seen.Node.Pods[0].PeerURLs}, nil) == m.Name)
-	})
+// visitOf returns what --ssh has found on a member's machine. It is zero if the user has not named that.
+func (f facts) visitOf(m etcd.MemberView) Visit {
+	var found Visit
+	for _, v := range f.Visits {
+		if !found.answered() && v.isOf(m, f.machineOf(m)) {
+			found = v
+		}
+	}
+	return found
 }
+
+// visited reports whether --ssh has a result from a member's node, so that looking there shows nothing new.
+func (f facts) visited(m etcd.MemberView) bool { return f.visitOf(m).answered() }
 
 // advisesRecovery reports whether the node's own fault leads to a recovery, which starting another member may spare.
 func (v *view) advisesRecovery() bool {
@@ -111,29 +122,30 @@ func (v *view) hasCause() bool {
 	return faulty || down && own.Status == nil && v.Node.Process.PID == 0
 }
 
+// onlyMissesMachines reports whether all that fails is other machines, so that the fix is the same from every node.
+func (v *view) onlyMissesMachines() bool {
+	own, down := v.ownDown()
+	silent := v.silentOthers()
+	allMissing := len(silent) > 0 && len(those(silent, v.in(memberNoSign, memberNoManifest, memberWasReset))) == len(silent)
+	return allMissing && (!down || v.awaitsOthers(own))
+}
+
 // placed returns the ways of a finding, each with the node that it calls "this node".
 func (v *view) placed(found Finding) (ways []command.Text) {
+	if found.rule.scope == ofRaft && !found.diagnosed && v.onlyMissesMachines() {
+		return found.ways()
+	}
 	place := "seen from"
 	if found.rule.scope == ofNode || v.hasCause() {
 		place = "on"
 	}
 	for _, way := range found.ways() {
-		if !usesSSH(way) {
+		if !advice.UsesSSH(way) {
 			way = command.Textf("%s %s: %s", place, v.node, way)
 		}
 		ways = append(ways, way)
 	}
 	return ways
-}
-
-// usesSSH reports whether a fix begins with a command for the user's own machine.
-func usesSSH(fix command.Text) bool {
-	for value := range fix.Commands() {
-		if c, ok := value.(command.Command); ok {
-			return slices.Contains(c.Args, "--ssh")
-		}
-	}
-	return false
 }
 
 // replacesData reports whether a fix is a last resort, which the repair of another node may make unnecessary.
@@ -146,15 +158,16 @@ func replacesData(fix command.Text) bool {
 	return false
 }
 
-// etcdItself returns the first of the worst findings for etcd, with the causes that each node knows of its own member.
+// etcdItself returns the first of the worst findings for etcd, with every cause that any node knows.
 func etcdItself(views []view) Finding {
 	lead := slices.MinFunc(views, func(a, b view) int { return byUrgency(a.main, b.main) })
 	var causes Said
 	causes.Add(lead.node, lead.main.Causes...)
 	for _, v := range views {
-		if v.hasCause() {
+		if v.hasCause() || v.main.explained {
 			causes.Add(v.node, v.main.Causes...)
 		}
+		lead.main.explained = lead.main.explained || v.main.explained
 	}
 	lead.main.Causes = causes.Lines()
 	return lead.main
@@ -199,6 +212,9 @@ func strangers(views []view) Findings {
 }
 
 func unvisited(visit Visit) Finding {
+	if visit.NoEtcd {
+		visit.Hint = On([]string{visit.Login}, visit.Hint)
+	}
 	return Finding{
 		State: etcd.Attention, Level: etcd.LevelWarning, rule: rule{id: "visit", scope: ofNode},
 		Text: visit.Login + " was not checked: " + visit.Seen.Reason, Fix: command.Textf("%s", visit.Hint),
@@ -208,7 +224,7 @@ func unvisited(visit Visit) Finding {
 // uncheckedOnNodes is [Unchecked] for several nodes.
 func uncheckedOnNodes(o *Observation) []string {
 	var said Said
-	left := those(o.Members, func(m etcd.MemberView) bool { return m.Member != nil })
+	left := those(o.Members, func(m etcd.MemberView) bool { return m.Member != nil && !facts{Observation: o}.visitOf(m).NoEtcd })
 	for _, visit := range o.Visits {
 		if seen := visit.Seen.Value; seen != nil {
 			said.Add(visit.Name(), Unchecked(seen)...)

@@ -67,14 +67,14 @@ func TestSeveralNodesGetOneVerdict(t *testing.T) {
 			[...]Visit{visit(0, 1, 2), rulesWith(visit(1, 1, 2), wiped), rulesWith(visit(2, 1, 2), wiped)}, etcd.Down, "Fix: recover from.*--ssh", "replace",
 		},
 		"one is wiped, and one only stopped": {
-			[...]Visit{visit(0, 1, 2), rulesWith(visit(1, 1, 2), wiped), visit(2, 1, 2)}, etcd.Down, "on node1: etcd's data.*Fix: on node2: ", "Fix: recover",
+			[...]Visit{visit(0, 1, 2), rulesWith(visit(1, 1, 2), wiped), visit(2, 1, 2)}, etcd.Down, "on node1: etcd has no data.*Fix: on node2: ", "Fix: recover",
 		},
 		"two clusters": {
 			[...]Visit{visit(0), visit(1), rulesWith(visit(2), foreign)}, etcd.AtRisk, "separate clusters.*name only", "replace",
 		},
 		"two causes": {
 			[...]Visit{visit(0, 1, 2), rulesWith(visit(1, 1, 2), wiped), rulesWith(visit(2, 1, 2), full)}, etcd.Down,
-			"on node2: the disk.*on node1: etcd's data.*Fix: on node2: free space", "recover",
+			"on node2: the disk.*on node1: etcd has no data.*Fix: on node2: free space", "recover",
 		},
 	} {
 		for first := range test.visits {

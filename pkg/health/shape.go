@@ -256,7 +256,7 @@ func judgeLearner(f *Facts, m Member, limits Limits, o *outcome) {
 	}
 	o.warn("%s", text)
 	if ready.Known() && !ready.Value {
-		o.fix("it does not catch up, so it can't be promoted; %s", advice.ReplaceMember(m.View).Text(o.site))
+		o.fix("it does not catch up, so it can't be promoted; %s", advice.ReplaceLearner(m.View).Text(o.site))
 		return
 	}
 	o.fix("promote it to a full member: %s", command.New(command.Cluster, "member", "promote", m.View.Argument()))

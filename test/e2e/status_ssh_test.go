@@ -63,6 +63,6 @@ func TestStatusBySSH(t *testing.T) {
 	eventuallyAlone(t, node(t, "node0"))
 	live = bySSH("health --sample 0 -o wide --record " + filepath.Join(dir, "down.json"))
 	replay("down.json", live)
-	live.wantStdout(t, "down: quorum lost", cause, fix, "root@node2 was not checked: no etcd found")
+	live.wantStdout(t, "down: quorum lost", cause, fix, "on node2: no etcd found")
 	live.wantExit(t, 3)
 }

@@ -126,7 +126,10 @@ func TestStatusWithOneNodeDown(t *testing.T) {
 
 	failOn := run(t, "status", "--timeout", "4s", "--fail-on", "warning")
 	failOn.wantExit(t, 3)
-	failOn.wantStdout(t, "degraded: node2 ", "; no further member may fail", "Fix: start etcd on", "-o wide shows")
+	failOn.wantStdout(t, "degraded: node2 ", "; no further member may fail", "-o wide shows")
+	if !strings.Contains(failOn.stdout, "Fix: start etcd on node2") { // that is the fix until Kubernetes has noticed
+		failOn.wantStdout(t, "the Node of node2 is not ready", "Fix: switch node2 on", "member replace node2 --kubeadm-join")
+	}
 }
 
 func checkOneDead(t *testing.T, list statusList, dead string) {

@@ -23,6 +23,9 @@ func observed(t *cli.Target, c *connect.Cluster, found health.Facts) health.Reco
 func hintFlags(s *cli.Session, c health.RecordedCluster) command.Flags {
 	flags := s.HintFlags
 	flags.Cluster, flags.Archive = c.ClusterFlags, c.ArchiveFlags
+	if c.Way == throughSSH {
+		flags.Trim = healthBySSH(c.Facts.Observation.Visits, flags.Trim)
+	}
 	return flags
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -55,6 +56,7 @@ type visited struct {
 	copy   node.TemporaryProgram
 	answer nodeAnswer
 	err    error
+	noData bool // it has no etcd, and no data where kubeadm keeps it
 }
 
 // open finds the nodes. The names for {node} come from Kubernetes, or else from the members that the other hosts know.
@@ -169,6 +171,7 @@ func (v *visitor) widest(ctx context.Context, r nodeRequest) (best *visited) {
 
 func (n *visited) ask(ctx context.Context, r nodeRequest) (err error) {
 	n.answer, err = askNode(ctx, &n.copy, r)
+	n.noData = meansNoEtcd(err) && n.lacksData(ctx)
 	if err != nil {
 		return err
 	}
@@ -180,6 +183,36 @@ func (n *visited) ask(ctx context.Context, r nodeRequest) (err error) {
 	return nil
 }
 
+// meansNoEtcd reports whether a node has answered that it has no etcd.
+func meansNoEtcd(err error) bool {
+	answer, ok := errors.AsType[*cli.ExplainedError](err)
+	return ok && answer.Code == cli.ExitNotFound
+}
+
+// lacksData reports whether the node is sure to have no data of etcd at the usual place, as after kubeadm reset.
+func (n *visited) lacksData(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, observeTime)
+	defer cancel()
+	return n.target.Shell(ctx, "test ! -e /var/lib/etcd/member", strings.NewReader(""), io.Discard) == nil
+}
+
+// healthBySSH is a [command.Flags.Trim] that makes health run as this command has, because the nodes don't have the program.
+func healthBySSH(visits []health.Visit, trim func([]string) []string) func([]string) []string {
+	var hosts []string
+	for _, visit := range visits {
+		hosts = append(hosts, visit.Login)
+	}
+	return func(argv []string) []string {
+		if at := slices.Index(argv, "--on-node"); at >= 0 && argv[2] == "health" { // after "kubectl etcd"
+			argv = slices.Concat(argv[:at], []string{"--ssh", strings.Join(hosts, ",")}, argv[at+1:])
+		}
+		if trim == nil {
+			return argv
+		}
+		return trim(argv)
+	}
+}
+
 func (v *visitor) merge() ([]health.RecordedCluster, error) {
 	var answers []collect.Answer
 	for _, n := range v.nodes {
@@ -187,6 +220,9 @@ func (v *visitor) merge() ([]health.RecordedCluster, error) {
 		if n.err != nil {
 			answer.Clusters, answer.Reason = nil, strings.Join(strings.Fields(n.err.Error()), " ")
 			answer.Hint = cmp.Or(v.explain(n).Hints...)
+		}
+		if meansNoEtcd(n.err) { // the rules name the machine
+			answer.NoEtcd, answer.NoData, answer.Hint = true, n.noData, cmp.Or(v.Explain(n.err, "").Hints...)
 		}
 		answers = append(answers, answer)
 	}

@@ -14,7 +14,9 @@ type Answer struct {
 	Login    string
 	Clusters []health.RecordedCluster
 	Reason   string // why there are none
-	Hint     string // as in health.Visit
+	Hint     string // as in health.Visit, and so is the rest
+
+	NoEtcd, NoData bool
 }
 
 // Merge returns each etcd that a node has seen, with the observations of all nodes as its visits.
@@ -34,7 +36,7 @@ func mergeCluster(answers []Answer, name string) health.RecordedCluster {
 	var visits []health.Visit
 	var notes health.Said
 	for _, a := range answers {
-		visit := health.Visit{Login: a.Login, Seen: health.Unknown[*health.Observation](a.Reason), Hint: a.Hint}
+		visit := health.Visit{Login: a.Login, Seen: health.Unknown[*health.Observation](a.Reason), Hint: a.Hint, NoEtcd: a.NoEtcd, NoData: a.NoData}
 		switch at := slices.IndexFunc(a.Clusters, func(c health.RecordedCluster) bool { return c.Name == name }); {
 		case a.Reason != "":
 			visits = append(visits, visit)

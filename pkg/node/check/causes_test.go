@@ -98,7 +98,7 @@ func TestEachCauseIsNamed(t *testing.T) {
 		"the CA ca.crt expired":             func(s *State) { s.Trusts[0].CAs = parsed(t, ca.CertPEM); s.Trusts[0].CAs[0].NotAfter = now.Add(-1) },
 		"but etcd's CA is ca.crt":           func(s *State) { s.Trusts = append(s.Trusts, Trust{Checks: Peer, CAs: other}) },
 		"a copy of that on 10.0.0.2":        func(s *State) { s.Run.Member = 2 },
-		"write-ahead log is gone":           func(s *State) { s.Data.Written = time.Time{} },
+		"has no write-ahead log":            func(s *State) { s.Data.Written = time.Time{} },
 		"hangs or is slow":                  func(s *State) { s.WaitsForDisk = true },
 		"API server on this node is frozen": func(s *State) { s.APIServer = &APIServer{Process: Process{7, true}} },
 		"kill 66":                           func(s *State) { s.Kernel.LockedBy = 66 },

@@ -186,9 +186,9 @@ func (s *State) DataFaults() []Fault {
 	case s.Elsewhere.Dir != "":
 		return []Fault{s.Moved()}
 	case s.Data.Database != nil && s.Data.Database.Revision > 1:
-		return []Fault{{Kind: NoData, Stops: true, Cause: s.withoutLog("etcd's write-ahead log is gone")}}
+		return []Fault{{Kind: NoData, Stops: true, Cause: s.withoutLog("etcd has no write-ahead log")}}
 	}
-	return []Fault{{Kind: NoData, Stops: true, Cause: "etcd's data in " + s.DataDir + " is gone"}}
+	return []Fault{{Kind: NoData, Stops: true, Cause: "etcd has no data in " + s.DataDir}}
 }
 
 func (s *State) withoutLog(cause string) string {
@@ -242,9 +242,15 @@ func (s *State) logFaults() []Fault {
 	return []Fault{f}
 }
 
+// goStruct matches from where etcd prints one of its values, such as its member list. [Exit.Text] ends in the middle of that.
+var goStruct = regexp.MustCompile(` &?\{[A-Z]\w*:.*`)
+
+// Quote returns etcd's words, as far as they are meant for people.
+func (e Exit) Quote() string { return goStruct.ReplaceAllString(e.Text, "") }
+
 // Fault returns the fault of an etcd that logged e on node, and that manifest starts.
 func (e Exit) Fault(node, manifest string) Fault {
-	f := Fault{Kind: e.Kind, Stops: true, logged: true, Cause: fmt.Sprintf("etcd's log on %s says: %s", node, e.Text)}
+	f := Fault{Kind: e.Kind, Stops: true, logged: true, Cause: fmt.Sprintf("etcd's log on %s says: %s", node, e.Quote())}
 	switch e.Kind {
 	case DiskFull:
 		f.Fix = say("free space on the disk of %s", node)
