@@ -72,7 +72,7 @@ func (a Action) Unless(c Condition, other Action) Action {
 	}}
 }
 
-// Worded returns the action for a step that needs no site, such as the fix in a verdict of package etcd.
+// Worded returns the action for a step that needs no site, such as the remedy of a check.
 func Worded(text command.Text) Action {
 	if text.IsZero() {
 		return Action{}

@@ -72,6 +72,9 @@ func (t Tally) QuorumLost() bool { return t.HasQuorum != nil && !*t.HasQuorum }
 // CompletedBy fills in the members that were not asked from rows that other machines have read.
 // It returns o itself unless all members are healthy then, and answer writes.
 func (o Overview) CompletedBy(rows []MemberView) Overview {
+	if !slices.ContainsFunc(o.Members, func(m MemberView) bool { return m.NotAsked }) {
+		return o
+	}
 	members := slices.Clone(o.Members)
 	for i, m := range members {
 		if at := slices.IndexFunc(rows, func(row MemberView) bool { return row.ID() == m.ID() }); m.NotAsked && at >= 0 {
