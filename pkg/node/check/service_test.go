@@ -107,7 +107,7 @@ func TestFaultsOfServices(t *testing.T) {
 		{distro.K3s, func(*State) {}, "k3s, which runs etcd, is stopped", "systemctl start --no-block mine; if it ends again, read its log: journalctl -u mine"},
 		{distro.Kubespray, func(*State) {}, "the service mine does not run", "systemctl start --no-block mine"},
 		{distro.K3s, func(s *State) { s.Log = &Exit{Other, "bad token"} }, "the log of k3s on this node says: bad token", "systemctl restart mine"},
-		{distro.K3s, func(s *State) { s.Data.Written = time.Time{} }, "has no data in", ""},
+		{distro.K3s, func(s *State) { s.Data.Written = time.Time{} }, "has no write-ahead log", ""},
 		{distro.K3s, func(s *State) { s.LostAddress = "10.0.0.1" }, "10.0.0.1", "old address"},
 		{distro.External, func(s *State) { s.LostAddress = "10.0.0.1" }, "10.0.0.1", "into /settings"},
 		{distro.External, func(s *State) { s.Log = &Exit{Flags, "flag provided but not defined: -x"} }, "not defined", "remove the flag --x from /settings"},
