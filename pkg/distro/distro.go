@@ -151,6 +151,9 @@ func (s System) systemctl(words ...string) string {
 	return command.Join(slices.Concat([]string{"systemctl"}, words, []string{s.Service()}))
 }
 
+// JoinsByKubeadm reports whether kubeadm join gives a new machine its member.
+func (s System) JoinsByKubeadm() bool { return !s.Known() }
+
 // Log returns the command that shows the end of etcd's log.
 func (s System) Log() string {
 	switch {

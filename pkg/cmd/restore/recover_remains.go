@@ -15,7 +15,7 @@ import (
 )
 
 // printJoinCommand prints the command with which a worker joins.
-const printJoinCommand = "kubeadm token create --kubeconfig " + rebuild.AdminFile + " --print-join-command"
+var printJoinCommand = command.Join([]string{"kubeadm", "token", "create", "--kubeconfig", rebuild.AdminFile, "--print-join-command"})
 
 // remains is the numbered list of steps that make a cluster whole, after a recovery or a rebuild.
 type remains struct {
@@ -43,11 +43,11 @@ func viewWhatRemains(s *render.Screen, p *recover.Proof, lost, way []string) {
 	s.Say(4, render.Cell{Text: "  "}, s.State(fmt.Sprintf("etcd has only %s now: add %d more", etcd.Count(members, "member"), missing), render.Warn))
 	steps := beginRemains(s, way)
 	steps.deleteNodes(p.Gone)
-	if system := distro.Of(string(p.Distro)); system.Known() {
+	if distro.Of(string(p.Distro)).JoinsByKubeadm() {
+		steps.joinByKubeadm(p.Members[0], nil)
+	} else {
 		steps.add("Add new machines, one at a time. With the name and the address of each, this prints the steps:")
 		steps.run(command.New(command.Cluster, "member", "add", "NAME", "--peer-urls", "https://ADDRESS:2380").With(command.Flags{Cluster: way}))
-	} else {
-		steps.joinByKubeadm(p.Members[0], nil)
 	}
 	steps.agents(p.Agents)
 }
