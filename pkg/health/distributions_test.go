@@ -10,6 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 var systems = []distro.ID{distro.RKE2, distro.K3s, distro.Kubespray, distro.External, distro.Talos, distro.K0s} // with pods first
@@ -28,6 +29,7 @@ func become(f *Facts, id distro.ID) {
 
 // In every state of the tables, a distribution gets its own files and commands.
 func TestFixesAreTheDistributions(t *testing.T) {
+	needs.Time(t, "it judges many situations")
 	t.Parallel()
 	foreign := regexp.MustCompile(`kubeadm|/etc/kubernetes[/ ](manifests|pki|tmp|&)|crictl|%!|''|tune --apply`)
 	ofPods := regexp.MustCompile(`component=etcd|containerd|logs --previous|has no pod|priority`)

@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 func TestFixIsNotHealthAgain(t *testing.T) {
@@ -29,6 +30,7 @@ func TestFixIsNotHealthAgain(t *testing.T) {
 
 // In every state of the tables, on every distribution, a check gives one step, and none that a finding blocks.
 func TestNoRemedyIsBlocked(t *testing.T) {
+	needs.Time(t, "it judges many situations")
 	t.Parallel()
 	forbidden := regexp.MustCompile(`etcd (member (add|remove|replace)|compact|defrag|tune --apply)|; or\b|\brm .*(\.key|\.pem|/pki|/tls)`)
 	blocking := &Observation{Overview: healthy(3).Observation.Overview, Empty: Known(true)}

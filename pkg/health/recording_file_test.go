@@ -41,7 +41,7 @@ func roundTrip(t testing.TB, r Recording) (text string, read Recording) {
 
 // unrecorded are the fields that no rule and no check reads.
 var unrecorded = strings.Fields(`Contents.groups NativeSnapshot.object NativeSnapshot.s3
-	APIServer.ca APIServer.cert APIServer.key Kubernetes.Again Vars.Argv Digest.run`)
+	APIServer.ca APIServer.cert APIServer.key Kubernetes.Again Vars.Argv`)
 
 // fill gives every field below v a value. Each text and each error is text.
 func fill(t *testing.T, v reflect.Value, text string, above ...reflect.Type) {

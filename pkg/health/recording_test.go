@@ -8,10 +8,12 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // A check that reads what a recording leaves out, or hides, fails here.
 func TestEveryCheckSurvivesARecording(t *testing.T) {
+	needs.Time(t, "it judges many situations")
 	t.Parallel()
 	health.EachCase(t, func(name string, check health.Check, facts *health.Facts) {
 		facts.Observation = cmp.Or(facts.Observation, &health.Observation{Overview: etcd.Overview{At: facts.At}})

@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
+	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
 // complication is a second thing that is wrong, with what it blocks while etcd works and is not full.
@@ -81,6 +82,7 @@ var guarded = map[string]Operation{
 }
 
 func TestEveryFixIsOneStepThatNothingBlocks(t *testing.T) {
+	needs.Time(t, "it judges many situations")
 	t.Parallel()
 	var checks []rule
 	for line := range guarded {
@@ -115,6 +117,7 @@ func TestEveryFixIsOneStepThatNothingBlocks(t *testing.T) {
 }
 
 func TestHealthHasTheVerdictOfStatusInAnyOrder(t *testing.T) {
+	needs.Time(t, "it judges many situations")
 	t.Parallel()
 	eachObservation(t, func(name string, f facts) {
 		status := f.judge()

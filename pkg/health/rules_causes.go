@@ -109,6 +109,9 @@ func (f facts) explained() []Finding {
 			found.Text += "; " + m.Name + " is joining as a learner"
 		}
 	}
+	if found.Level == etcd.LevelOK && f.lacksAPIRead() {
+		found.Text += "; no API server was asked"
+	}
 	if refused := those(f.failing(), badCertificate); f.leadIs(noAnswer) && len(refused) > 0 && len(refused) == len(f.failing()) {
 		found.Text = "etcd on " + f.machinesOf(refused) + " can't be asked, because the TLS handshake fails"
 		found.explained = true

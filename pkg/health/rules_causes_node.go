@@ -182,6 +182,8 @@ func (f facts) fixForOwn(own etcd.MemberView) (seen string, fix advice.Action) {
 		return "etcd on this node runs, and has not yet received the data of the others", advice.ConnectPeers().Or(advice.ReadLog())
 	case pid != 0:
 		return "etcd's process on this node runs, but does not answer", advice.Revive(pid).Or(last)
+	case f.Node.Log != nil:
+		return "etcd does not run on this node; its log says: " + f.Node.Log.Quote(), advice.ReadLog().Or(last)
 	case f.Node.Run.Again:
 		return "etcd on this node doesn't crash, but is told to stop after each start", advice.FindWhoStops()
 	}

@@ -50,6 +50,13 @@ func (f facts) memberFailsOn(node string) bool {
 	})
 }
 
+// lacksAPIRead reports whether Kubernetes seems to use this etcd, and no API server has said whether it can.
+func (f facts) lacksAPIRead() bool {
+	answered := slices.ContainsFunc(f.Views(), func(o *Observation) bool { return o.hasWorkingAPIServer() || len(o.FailingAPIServers()) > 0 })
+	used := f.Kubeadm || f.System.Known() || f.Probed != ""
+	return !answered && (used || len(f.APIReads) > 0)
+}
+
 func (o *Observation) hasWorkingAPIServer() bool {
 	for _, read := range o.APIReads {
 		if read.Known() && read.Value.Failure == "" {

@@ -33,8 +33,6 @@ type Digest struct {
 	Messages []Message // in the order of their first lines
 	Events   []Event   // the last ones, in order
 	Ready    time.Time // when etcd last began to serve clients
-
-	run run
 }
 
 // Message is a group of warnings or errors with the same text, about the same peer.
@@ -74,7 +72,7 @@ func (m Message) Kind() string { return variable.ReplaceAllString(m.Text, "_") }
 
 // Read adds the lines of a log that are not older than since. Each call begins a new run of the program.
 func (d *Digest) Read(log []byte, since time.Time) {
-	d.run = run{}
+	var r run
 	groups := map[[2]string]int{}
 	for i, m := range d.Messages {
 		groups[[2]string{m.Kind(), m.Peer}] = i
@@ -91,7 +89,7 @@ func (d *Digest) Read(log []byte, since time.Time) {
 		if now.After(d.Last) {
 			d.Last = now
 		}
-		if repeated := d.follow(line, since); !repeated && !now.Before(since) {
+		if repeated := d.follow(&r, line, since); !repeated && !now.Before(since) {
 			d.count(line, groups)
 		}
 	}

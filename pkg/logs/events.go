@@ -39,9 +39,9 @@ type run struct {
 var becameLeader = regexp.MustCompile(`\bbecame leader at term \d+$`)
 
 // follow adds the event in a line. It reports whether the line only repeats a fatal error, as Go does with a panic.
-func (d *Digest) follow(line Line, since time.Time) (repeated bool) {
+func (d *Digest) follow(r *run, line Line, since time.Time) (repeated bool) {
 	event := Event{At: line.At}
-	switch r := &d.run; {
+	switch {
 	case line.Level == Fatal && r.hasFailed && line.At.Sub(r.failed) <= time.Second:
 		return true
 	case line.Level == Fatal:

@@ -63,7 +63,7 @@ func gaugesOf(metrics *etcd.Metrics) (g health.Gauges) {
 	if started, ok := metrics.Value("process_start_time_seconds"); ok {
 		g.Started = time.Unix(int64(started), 0)
 	}
-	g.Ahead = metrics.Since(metrics.At).Round(time.Second)
+	g.Ahead = metrics.Since(metrics.At)
 	g.Sync = quantile(0.99, "etcd_disk_wal_fsync_duration_seconds")
 	for peer, active := range metrics.By("etcd_network_active_peers", "Remote") {
 		if id, err := strconv.ParseUint(peer, 16, 64); err == nil && active > 0 {

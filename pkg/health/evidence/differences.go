@@ -71,7 +71,10 @@ func (c cluster) flagDifferences(program string, flagsOf func(*node) map[string]
 		for _, n := range known {
 			text, isSet := flagsOf(n)[name]
 			d.Values[n.name] = setTo(isSet, text)
-			general[n.name], versions[n.name] = n.generalize(d.Values[n.name]), n.version()
+			general[n.name] = n.generalize(d.Values[n.name])
+			if version := n.version(); version != "" {
+				versions[n.name] = version
+			}
 		}
 		secret := slices.ContainsFunc(known, func(n *node) bool { return health.IsSecret(name, flagsOf(n)[name]) })
 		if alike := allEqual(d.Values) || allEqual(general); alike || secret || eachOwn.MatchString(name) {

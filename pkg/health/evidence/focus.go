@@ -142,7 +142,10 @@ func blamed(c cluster, p Path, failing []Path) []string {
 func (r Report) logSigns() (all []sign) {
 	for _, m := range r.Logs {
 		layer := layerOfWords(m.Text + ": " + m.Example)
-		if m.Program == logs.APIServer && layer == Process {
+		switch {
+		case m.Text == slowSync:
+			layer = Disk
+		case m.Program == logs.APIServer && layer == Process:
 			layer = APIServer
 		}
 		for _, node := range m.current {

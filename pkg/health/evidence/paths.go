@@ -56,6 +56,9 @@ const (
 // slow is half of etcd's default election timeout. Its metrics give only upper limits, since its start.
 const slow = 500 * time.Millisecond
 
+// slowSync is what etcd logs about a write that took over a second (server/v3 storage/wal).
+const slowSync = "slow fdatasync"
+
 // etcd logs every 5 s that it can't reach a peer (server/v3 rafthttp, monitorProbingStatus).
 const (
 	repeatsWithin = 7 * time.Second
@@ -156,7 +159,7 @@ func (n *node) toDisk() (_ Path, known bool) {
 		p.Took, p.StandsOut = n.gauges.Sync, n.gauges.Sync >= slow
 	}
 	for _, m := range n.etcdLog().Messages {
-		if m.Text == "slow fdatasync" && n.at.Sub(m.Last) < ongoing {
+		if m.Text == slowSync && n.at.Sub(m.Last) < ongoing {
 			p.Took, p.StandsOut, p.since = m.Longest, true, m.First
 		}
 	}
