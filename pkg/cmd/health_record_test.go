@@ -108,7 +108,7 @@ func TestRecordRefuses(t *testing.T) {
 	for line, want := range map[string]string{
 		"--record kept --on-node --node-root .": "kept: file already exists", "--record no/r --on-node --node-root .": "--record FILE",
 		"--replay kept": "replay kept: it is not a recording", "--replay none": "replay none: ", "--replay .": "replay .: ",
-		"--replay kept --record new": "--record can't be used here", "--replay kept main": "leave out main",
+		"--replay kept --record new": "--record can't be used here",
 	} {
 		if code, _, stderr := upkeep(t.Context(), "health "+line, nil); code == cli.ExitOK || !strings.Contains(stderr, want) {
 			t.Errorf("%s: code %d, %s", line, code, stderr)

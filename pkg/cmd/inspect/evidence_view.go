@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/evidence"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
@@ -181,7 +182,7 @@ func viewChanges(s *render.Screen, r *evidence.Report) {
 	for _, c := range rows {
 		text := c.Text
 		if c.Count > 1 {
-			text += fmt.Sprintf(" (%d times)", c.Count)
+			text += " (" + etcd.Count(c.Count, "time") + ")"
 		}
 		s.Say(4, render.Cell{Text: "  " + clock(s, c.At), Tone: render.Dim}, render.Cell{Text: "  " + c.Node + "  " + text})
 	}

@@ -45,7 +45,7 @@ func (o *healthOptions) observeAndRecord(ctx context.Context) (health.Recording,
 	if err != nil {
 		return r, failed(err)
 	}
-	o.Noticef("recorded in %s; it has names of machines and objects, addresses, flags and errors, so read it before you publish it", command.Quote(o.record))
+	o.Noticef("recorded in %s; it has names of machines and objects, addresses, flags, errors and log lines, so read it before you publish it", command.Quote(o.record))
 	return r, nil
 }
 

@@ -102,6 +102,8 @@ func TestStatusViews(t *testing.T) {
 		{"status-broken-color.txt", render.Terminal{TTY: true, Width: 80, Unicode: true, Color: true}, false, []clusterStatus{brokenStatus()}},
 		{"status-broken-ascii.txt", render.Terminal{TTY: true, Width: 80}, false, []clusterStatus{brokenStatus()}},
 		{"status-broken-pipe.txt", render.Terminal{Unicode: true}, false, []clusterStatus{brokenStatus()}},
+		{"status-evidence-80.txt", render.Terminal{TTY: true, Width: 80, Unicode: true}, false, []clusterStatus{unexplainedStatus()}},
+		{"status-evidence-pipe.txt", render.Terminal{Unicode: true}, false, []clusterStatus{unexplainedStatus()}},
 		{"status-podless.txt", render.Terminal{TTY: true, Width: 80, Unicode: true}, false, withPodless([]clusterStatus{healthyStatus()}, []discover.Podless{
 			{Name: "events", URLs: []string{"https://127.0.0.1:2389"}, Missing: true}, {Name: "leases", URLs: []string{"https://far:2379"}},
 		})},
