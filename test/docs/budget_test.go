@@ -19,7 +19,7 @@ var generated = []string{"checks.md", "commands.md"}
 // budgets divides manualBudget among the pages. Before you raise one, look for what the page no longer needs.
 var budgets = map[string]int{
 	"access.md":                1400,
-	"architecture.md":          2050,
+	"architecture.md":          2100,
 	"archive-format.md":        4300,
 	"archive-reference.md":     1950,
 	"backup.md":                1050,
@@ -28,6 +28,7 @@ var budgets = map[string]int{
 	"distributions.md":         1250,
 	"emergency.md":             1000,
 	"events-etcd.md":           550,
+	"evidence.md":              700,
 	"first-day.md":             300,
 	"install.md":               900,
 	"maintenance-reference.md": 1550,

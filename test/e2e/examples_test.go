@@ -37,6 +37,7 @@ type exampleRun struct {
 	says    string        // on stdout
 	env     string        // the environment that the example assumes
 	without string        // a file to leave out of the folder, because the example creates it
+	first   string        // a command that makes the example's files
 	then    string        // a command that fails unless the example did what it says
 	goesOn  bool          // runs until it is interrupted
 	fresh   bool          // continues the archive, which has to be newer than etcd's last compaction
@@ -53,7 +54,10 @@ const noStore = "AWS_ENDPOINT_URL=http://127.0.0.1:1 AWS_ACCESS_KEY_ID=none AWS_
 // documentation (pkg/cmd, TestDocumentedCommands), and those help examples that need
 // something special.
 var exampleRuns = map[string]exampleRun{
-	"kubectl etcd status": {says: "3 of 3 members"},
+	"kubectl etcd status":         {says: "3 of 3 members"},
+	"kubectl etcd status -o wide": {says: "its API server"},
+	"kubectl etcd health --replay node0.log node1.log node2.log": {
+		first: "for n in node0 node1 node2; do kubectl logs -n kube-system etcd-$n >$n.log; done", says: "node2  etcd started"},
 	"kubectl etcd status --fail-on warning -o jsonpath='{.items[*].verdict.level}'":      {exit: 3, says: "warning"},
 	"kubectl etcd health --check H02,H08 --set learner-age=5m --fail-on warning -o json": {says: `"level": "ok"`},
 	"kubectl etcd health --deep -o wide --fail-on never":                                 {env: certificatesInEnv, says: "H40"},
@@ -416,6 +420,11 @@ func (b *exampleBench) run(t *testing.T, line string, how exampleRun) {
 			t.Fatal(err)
 		}
 	}
+	if how.first != "" {
+		if out, err := b.shell(t, dir, "", how.first).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", how.first, err, out)
+		}
+	}
 	recipient := b.recipient
 	if how.fresh {
 		if err := os.RemoveAll(filepath.Join(b.node.Path(dir), "archive")); err != nil {
@@ -464,7 +473,7 @@ func clusterAge(t *testing.T) time.Duration {
 func (b *exampleBench) shell(t *testing.T, dir, env, line string) *exec.Cmd {
 	t.Helper()
 	c, err := b.node.Command(t.Context(), "bash", "-o", "pipefail", "-c",
-		fmt.Sprintf("cd %s && export PATH=%s/bin:$PATH %s\n%s", dir, b.dir, env, line))
+		fmt.Sprintf("cd %s && export PATH=%s/bin:$PATH XDG_CACHE_HOME=%[2]s/cache %s\n%s", dir, b.dir, env, line))
 	if err != nil {
 		t.Fatal(err)
 	}
