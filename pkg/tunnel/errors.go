@@ -85,6 +85,13 @@ func (e *Error) Unwrap() error { return e.Err }
 // KubeletCutOff reports whether the pod's kubelet can't reach its API server. The pod itself may work.
 func (e *Error) KubeletCutOff() bool { return kubeletCutOff(fmt.Sprint(e.Remote, e.Err)) }
 
+// NodeRefused reports whether a pod's node has refused a connection, and so is switched on.
+func NodeRefused(err error) bool {
+	status, _ := apiStatus(err)
+	away := aboutNode(status.Message) && !strings.Contains(status.Message, "connection refused")
+	return errors.Is(err, ErrRefused) && !away
+}
+
 // exitError means that a command in a pod ended with an exit code other than 0.
 type exitError struct {
 	Pod    Pod
