@@ -17,7 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
-const hidden = "[hidden]"
+const hidden = input.Hidden
 
 var (
 	// secretName matches the flags and variables that are sure to have a secret.
@@ -28,12 +28,6 @@ var (
 		`auth-token|metrics|logger|log-.*|.*cipher-suites|tls-m..-version)$`)
 	// openValue matches switches, numbers and durations.
 	openValue = regexp.MustCompile(`^(?i:true|false|t|f|not set|-?([\d.]{1,12}([nuµm]?s|m|h))*[\d.]{0,12})$`)
-
-	userinfo = regexp.MustCompile(`(://)(?:[^\s/@:]*:(?:\d*[^\s\d/,;][^\s]*?)?|[^\s/@,]+)@(?:[^\s/@,]*@)*`)
-	labelled = regexp.MustCompile(`(?i)((?:passw(?:or)?d|passphrase|token|secret|credential|signature|\bsig|(?:access|secret|api|account)[-_]?key(?:[-_]?id)?)` +
-		`(?:=|\\?": ?)|passw(?:or)?d: |--(?:[\w-]+-)?(?:password|token) |\bbearer |authorization: basic )(\\?"[^"]*"?|'[^']*'?|[^\s&"']+)`)
-	// tokens are those of k3s, kubeadm, a service account and AWS.
-	tokens = regexp.MustCompile(`\bK10[0-9a-f]{20,}\S*|\b[a-z0-9]{6}\.[a-z0-9]{16}\b|\beyJ[\w-]{10,}[\w.-]*|\bA[KS]IA[A-Z0-9]{16}\b`)
 )
 
 // A shorter value is hidden only as a flag or after a label, because it may also be an ordinary word.
@@ -60,7 +54,7 @@ func newHider(secrets []string) *hider {
 
 // IsSecret reports whether the value of a flag must not be shown, or was hidden by a recording.
 func IsSecret(name, value string) bool {
-	return strings.HasPrefix(value, "[hidden") || newHider(nil).flag(name, value) != value || userinfo.MatchString(value)
+	return strings.HasPrefix(value, "[hidden") || newHider(nil).flag(name, value) != value || input.HideSecrets(value) != value
 }
 
 // SecretsIn returns the secrets among variables of the form NAME=VALUE.
@@ -98,8 +92,7 @@ func (h *hider) hide(text string) string {
 			}
 		}
 	}
-	text = userinfo.ReplaceAllString(input.HideKeys(text), "${1}hidden@")
-	return tokens.ReplaceAllString(labelled.ReplaceAllString(text, "${1}"+hidden), hidden)
+	return input.HideSecrets(text)
 }
 
 // flag returns what is written for the value of a flag.

@@ -93,6 +93,9 @@ func (d *Digest) Read(log []byte, since time.Time) {
 			d.count(line, groups)
 		}
 	}
+	for i, m := range d.Messages { // only now, because that is slow
+		d.Messages[i].Text, d.Messages[i].Example = input.HideSecrets(m.Text), tail(m.Example)
+	}
 }
 
 // levelOfPlain returns the level of a line that has none. Of the kernel, only warnings and errors are asked for.
@@ -121,7 +124,7 @@ func (d *Digest) count(line Line, groups map[[2]string]int) {
 		groups[key] = at
 	}
 	m := &d.Messages[at]
-	m.Text, m.Example = latest.Text, cmp.Or(tail(line.Error), tail(overflow(line.Text)), m.Example)
+	m.Text, m.Example = latest.Text, cmp.Or(line.Error, overflow(line.Text), m.Example)
 	m.Count, m.Last, m.Longest = m.Count+1, line.At, max(m.Longest, line.Took)
 }
 
@@ -131,7 +134,8 @@ func head(text string) string {
 	if len(text) <= longestText {
 		return text
 	}
-	return strings.ToValidUTF8(text[:longestText], "") + " …"
+	text = input.HideSecrets(text) // a part of one may not be recognised
+	return strings.ToValidUTF8(text[:min(len(text), longestText)], "") + " …"
 }
 
 // overflow returns a text if head would cut it.
@@ -144,11 +148,11 @@ func overflow(text string) string {
 
 // tail returns the end of an error, where Go puts the cause.
 func tail(text string) string {
-	text = strings.Join(strings.Fields(input.HideKeys(text)), " ")
+	text = strings.Join(strings.Fields(input.HideSecrets(text)), " ")
 	if len(text) <= longestError {
 		return text
 	}
-	_, words, _ := strings.Cut(text[len(text)-longestError:], " ")
+	_, words, _ := strings.Cut(text[len(text)-longestError+len("… "):], " ")
 	return "… " + words
 }
 

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 )
 
 // Event is a change in the life of a program or of etcd's cluster.
@@ -45,7 +47,7 @@ func (d *Digest) follow(r *run, line Line, since time.Time) (repeated bool) {
 	case line.Level == Fatal && r.hasFailed && line.At.Sub(r.failed) <= time.Second:
 		return true
 	case line.Level == Fatal:
-		event.Kind, event.Text = Failed, strings.TrimSuffix(head(line.Text)+": "+tail(line.Error), ": ")
+		event.Kind, event.Text = Failed, strings.TrimSuffix(input.HideSecrets(head(line.Text))+": "+tail(line.Error), ": ")
 		r.failed, r.hasFailed = line.At, true
 	case line.Text == "Running: ":
 		event.Kind, *r = Started, run{announced: true, starting: true}

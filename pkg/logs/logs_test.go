@@ -116,6 +116,14 @@ func TestAFloodDoesNotHideTheLastWords(t *testing.T) {
 	}
 }
 
+func TestADigestHasNoSecrets(t *testing.T) {
+	d := logs.Digest{Program: logs.Etcd}
+	d.Read(log(`0 warn token=swordfish is wrong`, `1 warn no proxy|,"error":"https://me:swordfish@proxy"`, `2 fatal password: swordfish`), time.Time{})
+	if text := fmt.Sprint(d); strings.Contains(text, "swordfish") || len(d.Messages) != 3 {
+		t.Error(text)
+	}
+}
+
 func FuzzDigest(f *testing.F) {
 	f.Add(log(`0 warn slow|,"took":"1s"`))
 	f.Add([]byte("1772366409.1 n kernel: I/O error, dev vda\nE0301 1:1 1 a.go:1] \"a\" err=\"b\"\n"))
@@ -123,7 +131,7 @@ func FuzzDigest(f *testing.F) {
 		d := logs.Digest{Program: logs.Kernel}
 		d.Read(text, time.Time{})
 		for _, m := range d.Messages {
-			if m.Count < 1 || len(m.Text) > 130 || len(m.Example) > 210 {
+			if m.Count < 1 || len(m.Text) > 400 || len(m.Example) > 210 {
 				t.Errorf("%+v", m)
 			}
 		}
