@@ -16,6 +16,7 @@ import (
 var (
 	DataLost      = Condition{"if its data or its machine is lost"}
 	BeyondRepair  = Condition{"if its data can't be saved"}
+	WereReset     = Condition{"if the others were reset"}
 	StaysDownHere = Condition{"if etcd can't be brought back"}
 )
 

@@ -82,6 +82,9 @@ func namesMachine(url string) bool {
 	return host != "localhost" && !net.ParseIP(host).IsLoopback()
 }
 
+// HasShells reports whether the members are known to run on machines that --ssh can check.
+func (s Site) HasShells() bool { return s.Recovers() && s.hasShell() }
+
 func (s Site) hasShell() bool { return s.System.ID != distro.Talos }
 
 // place is [distro.System.Place] without a guess.

@@ -50,8 +50,10 @@ func (s Site) hostOf(machine string) string {
 			return strings.TrimPrefix(user+"@"+machine, "@")
 		}
 	}
-	return "USER@NODE"
+	return anyLogin
 }
+
+const anyLogin = "USER@NODE"
 
 func (s Site) isLost(member string) bool {
 	return slices.ContainsFunc(s.Lost, func(m etcd.MemberView) bool { return m.Name == member })
@@ -65,7 +67,9 @@ func (s Site) recoveryHosts() string {
 	var hosts []string
 	for _, l := range s.Logins {
 		host := cmp.Or(l.Host, s.hostOf(l.Machine))
-		if needed := l.HasEtcd || l.Member != "" && !s.isLost(l.Member); needed && !slices.Contains(hosts, host) {
+		untried := l.Host == "" && host != anyLogin // recover then sees for itself whether it is lost
+		needed := l.HasEtcd || l.Member != "" && !s.isLost(l.Member)
+		if (needed || untried) && !slices.Contains(hosts, host) {
 			hosts = append(hosts, host)
 		}
 	}

@@ -91,7 +91,7 @@ func allRules() []rule {
 		{id: "slow-disk", scope: ofNode, check: facts.slowDisk},
 		{id: unsafeRestart, scope: ofSettings, blocks: Restart | Defragment, check: facts.unsafeRestarts},
 		{id: "placement", scope: ofSettings, after: []RuleID{unsafeRestart}, check: facts.placement},
-		{id: storage, scope: ofKubernetes, check: facts.apiServersWithoutStorage},
+		{id: storage, scope: ofKubernetes, after: []RuleID{"etcd"}, check: facts.apiServersWithoutStorage},
 		{id: "outsider", scope: ofKubernetes, check: facts.outsiders},
 		{id: "last-member", scope: ofKubernetes, check: facts.lastMember},
 		{id: "former-server", scope: ofKubernetes, check: facts.formerServers},

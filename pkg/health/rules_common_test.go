@@ -100,7 +100,8 @@ func TestTwoOfThreeMachinesAreDead(t *testing.T) {
 		"if they are gone for good, keep them off, and recover from the data that is left: kubectl etcd recover --ssh root@node0 --lost node1,node2"
 	survivor := func() Visit { return withPorts(visit(0, 1, 2), PortDropped, "node1", "node2") }
 	wantVerdict(t, bySSH(survivor(), noLogin("node1"), noLogin("node2")), "quorum lost", fix, `10\.0\.0|--from-this-node`)
-	wantVerdict(t, bySSH(survivor()), "quorum lost", fix, `10\.0\.0|--on-node`)
+	// recover tries the hosts that status was not given, and refuses if one of them works.
+	wantVerdict(t, bySSH(survivor()), "quorum lost", strings.Replace(fix, "root@node0", "root@node0,root@node1,root@node2", 1), `10\.0\.0|--on-node`)
 }
 
 func TestMachinesThatAnswerAreNotMissing(t *testing.T) {
@@ -120,7 +121,9 @@ func TestANodeWithoutEtcd(t *testing.T) {
 	wantVerdict(t, others(noEtcd("node2", true)), says,
 		"if node2 was reset, replace it, as root on node0: kubectl etcd member replace node2 --kubeadm-join", never)
 	wantVerdict(t, bySSH(visit(0, 1, 2), noEtcd("node1", true), noEtcd("node2", true)), says,
-		"recover from the data that is left: kubectl etcd recover --ssh root@node0 --lost node1,node2", never)
+		"if the others were reset, recover from the data that is left: kubectl etcd recover --ssh root@node0 --lost node1,node2", never)
+	elsewhere := rulesWith(visit(0, 1, 2), func(o *Observation) { o.Node.Data.Dir = "/data/etcd" })
+	wantVerdict(t, bySSH(elsewhere, noEtcd("node1", true), noEtcd("node2", true)), says, "on node1: put it back", "--lost")
 }
 
 // A new member that the leader can't reach has no data, and has lost none.

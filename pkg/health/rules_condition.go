@@ -40,7 +40,7 @@ func (f facts) conditionOf(m etcd.MemberView) condition {
 		return memberRefusesTLS
 	case ports.Client.Reach == PortOpen, ports.Peer.Reach == PortOpen:
 		return memberListens
-	case visit.NoData:
+	case visit.NoData && f.hasUsualDataDir():
 		return memberWasReset
 	case visit.NoEtcd:
 		return memberNoManifest
@@ -57,6 +57,9 @@ func (f facts) conditionOf(m etcd.MemberView) condition {
 	}
 	return memberSilent
 }
+
+// hasUsualDataDir reports whether this node has its data where [Visit.NoData] has looked on another.
+func (f facts) hasUsualDataDir() bool { return f.Node != nil && f.Node.Data.Dir == "/var/lib/etcd" }
 
 // nodeIsDown reports whether only a machine that is off or cut off explains a member's Node. A kubelet that uses its own
 // node's API server is not ready either once etcd is down there, but it still answers.

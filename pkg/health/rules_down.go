@@ -222,8 +222,10 @@ func (f facts) regainQuorum() advice.Action {
 	}
 	recovery := advice.Recover(survivor)
 	switch away, reset := those(down, f.givesNoSign), those(down, f.in(memberWasReset)); {
+	case len(those(f.Members, f.runs)) >= f.Tally.Quorum && len(reset) > 0: // those that run only lack each other
+		return advice.ConnectPeers()
 	case len(reset) == len(down):
-		return recovery
+		return recovery.If(advice.WereReset)
 	case len(away)+len(reset) == len(down): // behind a firewall, they may have the quorum
 		return f.startOrLook(away...).UnlessGone(away, recovery)
 	case f.mayHideQuorum():

@@ -16,11 +16,15 @@ const storage RuleID = "storage"
 // apiServersWithoutStorage finds API servers that can't read, although etcd has a quorum and their own members work.
 func (f facts) apiServersWithoutStorage() []Finding {
 	failing := slices.DeleteFunc(f.FailingAPIServers(), f.memberFailsOn)
+	if len(failing) > 1 && failing[0] == "" { // that is one of the others
+		failing = failing[1:]
+	}
 	known := f.nodeFindings()
 	if len(failing) == 0 || !f.hasQuorum() || slices.ContainsFunc(known, func(found Finding) bool { return found.Level == etcd.LevelCritical }) {
 		return nil
 	}
-	first, where := f.APIReads[failing[0]].Value, strings.Join(failing, " and ")
+	first := f.APIReads[failing[0]].Value // the evidence has those that fail in another way
+	where := strings.Join(slices.DeleteFunc(slices.Clone(failing), func(node string) bool { return f.APIReads[node].Value != first }), " and ")
 	fix := advice.ExamineAPIServer(failing[0])
 	if !f.Kubernetes {
 		where = "this node"
@@ -53,7 +57,7 @@ func (f facts) memberFailsOn(node string) bool {
 // lacksAPIRead reports whether Kubernetes seems to use this etcd, and no API server has said whether it can.
 func (f facts) lacksAPIRead() bool {
 	answered := slices.ContainsFunc(f.Views(), func(o *Observation) bool { return o.hasWorkingAPIServer() || len(o.FailingAPIServers()) > 0 })
-	used := f.Kubeadm || f.System.Known() || f.Probed != ""
+	used := siteOf(f.Observation).Recovers() || f.Probed != ""
 	return !answered && (used || len(f.APIReads) > 0)
 }
 

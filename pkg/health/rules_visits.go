@@ -127,7 +127,9 @@ func (v *view) onlyMissesMachines() bool {
 	own, down := v.ownDown()
 	silent := v.silentOthers()
 	allMissing := len(silent) > 0 && len(those(silent, v.in(memberNoSign, memberNoManifest, memberWasReset))) == len(silent)
-	return allMissing && (!down || v.awaitsOthers(own))
+	namesItsNode := v.Kubeadm || !v.hasQuorum() // other ways to replace a member need --on-node
+	ownIsFine := !down || v.awaitsOthers(own)
+	return allMissing && namesItsNode && ownIsFine
 }
 
 // placed returns the ways of a finding, each with the node that it calls "this node".
@@ -185,7 +187,7 @@ func distinct(views []view) (all Findings) {
 		}
 	}
 	for i, found := range all {
-		if on := nodes[found.Text]; found.rule.scope == ofNode || len(on) < len(views) {
+		if on := nodes[found.Text]; found.rule.scope == ofNode || found.rule.id == storage || len(on) < len(views) {
 			all[i].Text = On(on, found.Text)
 		}
 	}

@@ -34,7 +34,7 @@ var claims = []struct {
 	{Process, regexp.MustCompile(`etcd's process.* is frozen|kubelet.* does not run|another program`)},
 	{Network, regexp.MustCompile(`firewall|network|MTU`)},
 	{Disk, regexp.MustCompile(`disk.* (is full|is read-only|hangs|is slow)`)},
-	{Data, regexp.MustCompile(`(data|log).* is (gone|damaged|missing|older|a copy)|without its write-ahead log|` +
+	{Data, regexp.MustCompile(`(data|log).* is (gone|damaged|missing|older|a copy)|(without its|has no) write-ahead log|` +
 		`(other|different) data|objects are not in it|etcd is empty`)},
 	{Data, hasNoData},
 	{Certificates, regexp.MustCompile(`the (certificate|CA) /\S+ (is not|expired|can't)|another CA`)},
