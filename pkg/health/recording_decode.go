@@ -8,6 +8,8 @@ import (
 	"reflect"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/logs"
+	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 )
 
 // A file may come from anyone, and two bytes of JSON can stand for a large struct.
@@ -90,6 +92,10 @@ func (d *decoder) list(into reflect.Value, depth int) error {
 		if into.Len() > mostMembers {
 			return fmt.Errorf("it has more than %d members", mostMembers)
 		}
+	case []logs.Digest, []logs.Event, []nodecheck.Written:
+		if into.Len() > mostMembers {
+			return ErrLargeRecording
+		}
 	}
 	return nil
 }
@@ -107,6 +113,12 @@ func (d *decoder) table(into reflect.Value, depth int) error {
 			return err
 		}
 		into.SetMapIndex(key.Elem(), value)
+	}
+	switch into.Interface().(type) {
+	case map[string]Fact[APIRead], map[string][]logs.Digest:
+		if into.Len() > mostMembers {
+			return ErrLargeRecording
+		}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package inspect
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,11 +17,15 @@ import (
 )
 
 // replayLogs shows the evidence in logs of etcd. They give no verdict, so the exit code is 0.
-func (o *healthOptions) replayLogs() error {
+func (o *healthOptions) replayLogs(first io.Reader) error {
 	files := append([]string{o.replay}, o.moreLogs...)
 	var digests []logs.Digest
-	for _, name := range files {
-		d, err := digestFile(name)
+	for i, name := range files {
+		read := digestFile
+		if i == 0 {
+			read = func(string) (logs.Digest, error) { return health.ReadLog(first) }
+		}
+		d, err := read(name)
 		if err != nil {
 			return command.WithHint(fmt.Errorf("replay %s: %w", command.Quote(name), err),
 				"name one log for each member, or a recording; this writes a new one: %s", command.New(command.Nothing, "health", "--record", "FILE"))

@@ -1,10 +1,12 @@
 package inspect
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 
@@ -45,7 +47,8 @@ func (o *healthOptions) observeAndRecord(ctx context.Context) (health.Recording,
 	if err != nil {
 		return r, failed(err)
 	}
-	o.Noticef("recorded in %s; it has names of machines and objects, addresses, flags, errors and log lines, so read it before you publish it", command.Quote(o.record))
+	o.Noticef("recorded in %s; it has names of machines and objects, addresses, flags, errors and log lines, so read it before you publish it",
+		command.Quote(o.record))
 	return r, nil
 }
 
@@ -60,10 +63,11 @@ func (o *healthOptions) replayFile() (err error) {
 	if err != nil {
 		return o.unreadable(errors.Unwrap(err))
 	}
-	defer file.Close() //nolint:errcheck // it was only read
-	r, skipped, err := health.ReadRecording(file)
+	defer file.Close()    //nolint:errcheck // it was only read
+	var text bytes.Buffer // it may be a pipe
+	r, skipped, err := health.ReadRecording(io.TeeReader(file, &text))
 	if errors.Is(err, health.ErrNotRecording) {
-		return o.replayLogs()
+		return o.replayLogs(&text)
 	}
 	if err != nil {
 		return o.unreadable(err)

@@ -210,7 +210,10 @@ func learnersRunning(ctx context.Context, c *connect.Cluster, overview etcd.Over
 // report once etcd is down there, so its pod stays ready and its Node doesn't. Only its refusal then shows that it answers.
 func exits(ctx context.Context, c *connect.Cluster, overview etcd.Overview) map[string]health.Fact[*nodecheck.Exit] {
 	ended := func(m *connect.Member, view etcd.MemberView) bool {
-		return m.Pod != nil && view.Status == nil && (m.Pod.NodeReady && !m.Pod.Ready || errors.Is(view.Err, tunnel.ErrRefused))
+		if m.Pod == nil || view.Status != nil {
+			return false
+		}
+		return m.Pod.NodeReady && !m.Pod.Ready || tunnel.NodeRefused(view.Err)
 	}
 	return askEach(c, overview, ended, func(m *connect.Member, _ etcd.MemberView) (*nodecheck.Exit, error) {
 		read := func(previous bool) (*nodecheck.Exit, error) {

@@ -1,9 +1,9 @@
 package collect
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"slices"
 	"strconv"
@@ -89,7 +89,7 @@ func podLogs(ctx context.Context, c *connect.Cluster, overview etcd.Overview) ma
 		if m == nil || m.Pod == nil || m.Pod.Name == "" {
 			continue
 		}
-		if view.Status == nil && !m.Pod.NodeReady && !errors.Is(view.Err, tunnel.ErrRefused) {
+		if view.Status == nil && !m.Pod.NodeReady && !tunnel.NodeRefused(view.Err) {
 			away = append(away, m.Pod.Node)
 		}
 		restarted := view.Status == nil || overview.At.Sub(m.Pod.LastEnd) < logs.Window
@@ -120,13 +120,15 @@ const (
 
 func (c container) digest(ctx context.Context, client connect.Client) logs.Digest {
 	d := logs.Digest{Program: c.program}
-	if c.restarted {
-		earlier, _ := c.log(ctx, client, true) // there may be no such run
-		d.Read(earlier, time.Time{})
-	}
 	latest, err := c.log(ctx, client, false)
 	if err != nil {
 		d.Unread = WhyNot("it", err)
+	}
+	if c.restarted {
+		earlier, _ := c.log(ctx, client, true) // there may be no such run
+		if !bytes.Equal(earlier, latest) {     // as while the container waits for its next start
+			d.Read(earlier, time.Time{})
+		}
 	}
 	d.Read(latest, time.Time{})
 	return d

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -60,12 +61,17 @@ func (o Observer) apiReads(ctx context.Context) map[string]health.Fact[health.AP
 	case len(servers) == 0 || o.Config == nil:
 		all[""] = usual()
 	default: // by port-forward, past a load balancer
-		for i, read := range parallel.Map(servers, func(s discover.APIServer) health.Fact[health.APIRead] {
+		reads := parallel.Map(servers, func(s discover.APIServer) health.Fact[health.APIRead] {
+			if at := net.ParseIP(s.Flags["bind-address"]); at.IsGlobalUnicast() {
+				return health.Unknown[health.APIRead]("a port-forward doesn't reach its --bind-address")
+			}
 			return readWith(ctx, c.Kubernetes.ServerConfig(o.Config, s), resource)
-		}) {
+		})
+		for i, read := range reads {
 			all[servers[i].Node] = read
 		}
-		if !slices.ContainsFunc(servers, func(s discover.APIServer) bool { return all[s.Node].Known() }) {
+		works := func(read health.Fact[health.APIRead]) bool { return read.Known() && read.Value.Failure == "" }
+		if !slices.ContainsFunc(reads, works) && ctx.Err() == nil {
 			all[""] = usual()
 		}
 	}
@@ -94,7 +100,6 @@ var (
 // readThrough asks for /readyz first, which needs no right and fails within two seconds. But it may repeat an earlier
 // result. A list without a resourceVersion needs etcd's current revision, even if it is served from the cache.
 func readThrough(ctx context.Context, api rest.Interface, resource string) health.Fact[health.APIRead] {
-	began := time.Now()
 	ready := ask(ctx, api.Get().AbsPath("/readyz").Param("verbose", "true"))
 	main := resource == storedIn["main"]
 	switch line := etcdFails.Find(ready.body); {
@@ -103,6 +108,7 @@ func readThrough(ctx context.Context, api rest.Interface, resource string) healt
 	case ready.code == 0:
 		return ready.failure(ctx)
 	}
+	began := time.Now()
 	list := ask(ctx, api.Get().Namespace(metav1.NamespaceSystem).Resource(resource).
 		Param("limit", "1").Param("fieldSelector", "metadata.name=kubectl-etcd-none"))
 	refused := list.code >= http.StatusBadRequest && list.code < http.StatusInternalServerError // before it has asked etcd

@@ -31,18 +31,21 @@ const mostChanges = 6
 
 // changes returns them in order. What repeats on a node is there once. Those that point to a layer stand out, and then the latest.
 func (c cluster) changes() (all []Change) {
+	told := map[string]bool{}
 	for _, n := range c {
+		var own []Change
 		for _, change := range slices.Concat(n.starts(), n.writes(), c.events(n)) {
 			change.Node, change.Count, change.first = n.name, 1, change.At
-			if change.ofAll && slices.ContainsFunc(all, func(other Change) bool { return other.Text == change.Text }) {
+			if change.ofAll && told[change.Text] {
 				continue
 			}
-			if at := slices.IndexFunc(all, func(other Change) bool { return other.Text == change.Text && other.Node == n.name }); at >= 0 {
-				change.Count, change.first = all[at].Count+1, all[at].first
-				all = slices.Delete(all, at, at+1)
+			if at := slices.IndexFunc(own, func(other Change) bool { return other.Text == change.Text }); at >= 0 {
+				change.Count, change.first = own[at].Count+1, own[at].first
+				own = slices.Delete(own, at, at+1)
 			}
-			all = append(all, change)
+			own, told[change.Text] = append(own, change), true
 		}
+		all = append(all, own...)
 	}
 	slices.SortStableFunc(all, func(a, b Change) int { return a.At.Compare(b.At) })
 	shown := 0

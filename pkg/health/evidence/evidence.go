@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/logs"
 )
@@ -40,7 +41,7 @@ const (
 // Of returns the evidence in an observation.
 func Of(o *health.Observation) Report {
 	nodes := nodesOf(o)
-	r := Report{Paths: nodes.paths(), Differences: nodes.differences(), Changes: nodes.changes(), Logs: nodes.messages(), Unseen: nodes.unseen()}
+	r := Report{Paths: nodes.paths(), Differences: nodes.differences(), Changes: nodes.changes(), Logs: nodes.messages(), Unseen: nodes.unseen(o)}
 	for _, n := range nodes {
 		r.Nodes = append(r.Nodes, n.name)
 	}
@@ -61,7 +62,11 @@ func OfLogs(names []string, digests []logs.Digest) Report {
 }
 
 // unseen says what is missing, each with its nodes.
-func (c cluster) unseen() (all []string) {
+func (c cluster) unseen(o *health.Observation) (all []string) {
+	how := ""
+	if len(o.Visits) == 0 && (advice.Site{System: o.System, Main: o.Kubeadm}).HasShells() {
+		how = " (--ssh shows them)"
+	}
 	var gaps []string
 	nodes := map[string][]string{}
 	add := func(n *node, gap string) {
@@ -73,9 +78,12 @@ func (c cluster) unseen() (all []string) {
 	for _, n := range c {
 		switch {
 		case n.state == nil && n.logs == nil:
-			add(n, "the logs and files of NODES (--ssh shows them)")
+			add(n, "the logs and files of NODES"+how)
 		case n.state == nil:
-			add(n, "the files of NODES (--ssh shows them)")
+			add(n, "the files of NODES"+how)
+		}
+		if n.ungauged != "" {
+			add(n, "the metrics of NODES ("+n.ungauged+")")
 		}
 		for _, d := range n.logs {
 			if d.Unread != "" {

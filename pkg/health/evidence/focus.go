@@ -51,11 +51,12 @@ func (r Report) focus(c cluster) *Focus {
 	if len(signs) == 0 {
 		return nil
 	}
-	inTrouble := func(s sign) bool {
-		return c.find(s.node).fails() || slices.ContainsFunc(paths, func(p sign) bool { return p.node == s.node && p.weight > sluggish })
+	inTrouble := map[string]bool{}
+	for _, n := range c {
+		inTrouble[n.name] = n.fails() || slices.ContainsFunc(paths, func(p sign) bool { return p.node == n.name && p.weight > sluggish })
 	}
 	byWeight := func(a, b sign) int {
-		return cmp.Or(parallel.FalseFirst(inTrouble(a), inTrouble(b)), cmp.Compare(a.weight, b.weight))
+		return cmp.Or(parallel.FalseFirst(inTrouble[a.node], inTrouble[b.node]), cmp.Compare(a.weight, b.weight))
 	}
 	heaviest := slices.MaxFunc(signs, byWeight)
 	f := &Focus{Layer: heaviest.layer}
@@ -98,12 +99,17 @@ func (r Report) valueSigns() (all []sign) {
 
 func (r Report) pathSigns(c cluster) (all []sign) {
 	var peers []Path
+	failing := map[end]int{}
 	for _, p := range r.Paths {
 		w := map[PathKind]weight{FromHere: unanswered, FromAPIServer: unusable, ToDisk: stalled}[p.Kind]
 		switch {
 		case !p.StandsOut:
 		case p.Kind == FromPeer:
 			peers = append(peers, p)
+			failing[endOf(p, p.Node)]++
+			failing[endOf(p, p.From)]++
+		case p.Step == "" && p.Kind == FromAPIServer:
+			all = append(all, sign{p.Node, p.layer, sluggish, p.since})
 		case p.Step == TLS:
 			all = append(all, sign{p.Node, Certificates, refused, p.since})
 		default:
@@ -112,25 +118,26 @@ func (r Report) pathSigns(c cluster) (all []sign) {
 	}
 	for _, p := range peers {
 		w := cmp.Or(map[Step]weight{"": sluggish, TLS: refused}[p.Step], apart)
-		for _, node := range blamed(c, p, peers) {
+		for _, node := range blamed(c, p, failing) {
 			all = append(all, sign{node, p.layer, w, p.since})
 		}
 	}
 	return all
 }
 
+// end is a node at which paths fail in one way.
+type end struct {
+	node  string
+	layer Layer
+	slow  bool
+}
+
+func endOf(p Path, node string) end { return end{node, p.layer, p.Step == ""} }
+
 // blamed returns the end of a path at which more paths fail: a bad column blames the target, and a bad row the caller.
-func blamed(c cluster, p Path, failing []Path) []string {
-	count := func(node string) (n int) {
-		for _, other := range failing {
-			alike := other.layer == p.layer && (other.Step == "") == (p.Step == "")
-			if alike && (other.From == node || other.Node == node) {
-				n++
-			}
-		}
-		return n
-	}
-	switch order := cmp.Or(cmp.Compare(count(p.Node), count(p.From)), parallel.FalseFirst(c.find(p.Node).fails(), c.find(p.From).fails())); {
+func blamed(c cluster, p Path, failing map[end]int) []string {
+	byCount := cmp.Compare(failing[endOf(p, p.Node)], failing[endOf(p, p.From)])
+	switch order := cmp.Or(byCount, parallel.FalseFirst(c.find(p.Node).fails(), c.find(p.From).fails())); {
 	case p.layer == Process, order > 0:
 		return []string{p.Node}
 	case order < 0:

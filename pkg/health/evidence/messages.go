@@ -21,7 +21,6 @@ type Message struct {
 	Longest   time.Duration  `json:"longest,omitempty"` // of the times that it names
 	StandsOut bool           `json:"standsOut,omitempty"`
 
-	kind    string
 	current []string // the nodes that still log it
 	isNew   bool
 	isFresh bool // it was logged within the last seconds
@@ -36,14 +35,15 @@ const (
 
 // messages returns the groups of all nodes. First come those that go on, and of these the new ones, and those of a minority.
 func (c cluster) messages() (all []Message) {
+	groups := map[[2]string]int{}
 	for _, n := range c {
 		for _, d := range n.logs {
 			for _, m := range d.Messages {
-				at := slices.IndexFunc(all, func(other Message) bool { return other.Program == d.Program && other.kind == m.Kind() })
-				if at < 0 {
-					at, all = len(all), append(all, Message{Program: d.Program, Counts: c.readersOf(d.Program), First: m.First, kind: m.Kind()})
+				key := [2]string{string(d.Program), m.Kind()}
+				if _, known := groups[key]; !known {
+					groups[key], all = len(all), append(all, Message{Program: d.Program, Counts: c.readersOf(d.Program), First: m.First})
 				}
-				all[at].add(n, m)
+				all[groups[key]].add(n, m)
 			}
 		}
 	}
@@ -54,10 +54,12 @@ func (c cluster) messages() (all []Message) {
 			parallel.FalseFirst(!a.isLocal(), !b.isLocal()), parallel.FalseFirst(a.Example == "", b.Example == ""), b.total()-a.total(),
 		)
 	})
-	shown := 0
+	shown, fails := 0, slices.ContainsFunc(c, (*node).fails)
+	onlyLogs := !slices.ContainsFunc(c, func(n *node) bool { return n.row != nil })
 	for i, m := range all {
+		goesOn := fails && len(m.current) > 0
 		unusual := m.isNew || m.isLocal()
-		if shown < mostMessages && unusual && m.Level != logs.Fatal { // that is a change
+		if worth := unusual || goesOn || onlyLogs; worth && shown < mostMessages && m.Level != logs.Fatal { // that is a change
 			all[i].StandsOut, shown = true, shown+1
 		}
 	}

@@ -29,6 +29,8 @@ type node struct {
 	apiFlags map[string]string
 	api      *health.APIRead
 	gauges   *health.Gauges
+	ungauged string         // why its metrics were not read
+	ahead    *time.Duration // its clock, against the median
 	logs     []logs.Digest
 }
 
@@ -48,10 +50,20 @@ func nodesOf(whole *health.Observation) (c cluster) {
 		n.row, c = &m, append(c, n)
 		n.add(whole, m)
 	}
+	c.compareClocks()
 	for _, view := range whole.Views() {
 		c.add(view)
 	}
 	return c
+}
+
+// compareClocks needs gauges that one machine has read. Its own clock then doesn't matter.
+func (c cluster) compareClocks() {
+	read := slices.DeleteFunc(slices.Clone(c), func(n *node) bool { return n.gauges == nil })
+	slices.SortStableFunc(read, func(a, b *node) int { return cmp.Compare(a.gauges.Ahead.Abs(), b.gauges.Ahead.Abs()) })
+	for _, n := range read {
+		n.ahead = new(n.gauges.Ahead - read[(len(read)-1)/2].gauges.Ahead)
+	}
 }
 
 func machineOf(o *health.Observation, m etcd.MemberView) string {
@@ -92,8 +104,11 @@ func (n *node) add(view *health.Observation, m etcd.MemberView) {
 	if view.Evidence == nil {
 		return
 	}
-	if gauges, asked := view.Evidence.Gauges[m.Source]; asked && gauges.Known() && n.gauges == nil {
-		n.gauges = &gauges.Value
+	if gauges, asked := view.Evidence.Gauges[m.Source]; asked && n.gauges == nil {
+		n.ungauged = gauges.Reason
+		if gauges.Known() {
+			n.gauges = &gauges.Value
+		}
 	}
 }
 
@@ -121,8 +136,8 @@ func (c *cluster) add(view *health.Observation) {
 		}
 		return c.named(cmp.Or(name, "this access"), view.At)
 	}
-	for name, read := range view.APIReads {
-		hasNode := name != "" || own != nil
+	for _, name := range sortedKeys(view.APIReads) {
+		read, hasNode := view.APIReads[name], name != "" || own != nil
 		if read.Known() && (hasNode || read.Value.Failure != "") {
 			on(name).api = &read.Value
 		}

@@ -142,7 +142,7 @@ func (n *node) fromAPIServer() (_ Path, known bool) {
 	if n.api == nil {
 		return Path{}, false
 	}
-	p := Path{Kind: FromAPIServer, Node: n.name, Detail: n.api.Failure, layer: APIServer}
+	p := Path{Kind: FromAPIServer, Node: n.name, Took: n.api.Took, StandsOut: n.api.Took >= slow, Detail: n.api.Failure, layer: APIServer}
 	if n.apiFails() {
 		p.Step = Request
 	}

@@ -60,8 +60,9 @@ func (n *node) values() (v values) {
 	if m := n.row; m != nil {
 		v.ofMember(*m)
 	}
-	if n.gauges != nil {
-		v.either(Process, "clock", "right", n.gauges.Ahead.Abs() >= farClock, fmt.Sprintf("%+.0fs", n.gauges.Ahead.Seconds()))
+	if n.ahead != nil {
+		v.either(Settings, "clock", "right", n.ahead.Abs() >= farClock, fmt.Sprintf("%+.0fs", n.ahead.Seconds()))
+		v.weighs(unlike)
 	}
 	if p := n.pod; p != nil && p.Name != "" {
 		v.same(Settings, "etcd's image", p.Image)
