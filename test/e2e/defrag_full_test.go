@@ -130,7 +130,7 @@ func fullOfHistory(t *testing.T, n *cluster.Node) {
 func fullOfFreePages(t *testing.T, n *cluster.Node) {
 	deleted, err := writeUntilFull(t, n, sameKey).Delete(t.Context(), sameKey(0))
 	must(t, err)
-	mustRun(t, "compact", "--until", fmt.Sprint(deleted.Header.Revision), "--yes", patient)
+	mustRun(t, "compact", "--until", fmt.Sprint(deleted.Header.Revision), "--physical", "--yes", patient)
 	followFix(t, "defrag")
 }
 

@@ -115,7 +115,7 @@ func noQuorum(t *testing.T, n *cluster.Node) {
 	got := pluginOnNode(t, n, "status", "--on-node", "--timeout", "3s")
 	got.wantExit(t, 3)
 	got.wantStdout(t, "down: quorum lost, 1 of 3 members left", "no leader")
-	if rows := strings.Count(got.stdout, "connection refused"); rows != 2 {
+	if rows := strings.Count(memberTable(got.stdout), "connection refused"); rows != 2 {
 		t.Errorf("%d rows without an answer, want the two dead members once each:\n%s", rows, got.stdout)
 	}
 }
@@ -160,7 +160,7 @@ func eventuallyAlone(t *testing.T, n *cluster.Node) {
 	t.Helper()
 	eventually(t, time.Minute, "the last member knows no leader", func() error {
 		got := pluginOnNode(t, n, "status", "--on-node", "--timeout", "3s")
-		if !strings.Contains(got.stdout, "no leader") {
+		if !strings.Contains(memberTable(got.stdout), "no leader") {
 			return fmt.Errorf("%s", got.stdout)
 		}
 		return nil
@@ -175,7 +175,7 @@ func etcdCrashed(t *testing.T, n *cluster.Node) {
 	got.wantStdout(t, "node0", "node2", "quorum lost",
 		"this node's etcd does not run: nothing listens on 127.0.0.1:2379; its data is in /var/lib/etcd, up to revision ",
 		"cp -a /var/lib/etcd /var/lib/etcd.copy")
-	if rows := strings.Count(got.stdout, "connection refused"); rows != 2 {
+	if rows := strings.Count(memberTable(got.stdout), "connection refused"); rows != 2 {
 		t.Errorf("%d rows without an answer, want the two dead members once each:\n%s", rows, got.stdout)
 	}
 }
@@ -185,4 +185,10 @@ func manifestAway(t *testing.T, n *cluster.Node) {
 	got := pluginOnNode(t, n, "status", "--on-node", "--timeout", "3s")
 	got.wantExit(t, 4)
 	got.wantStderr(t, "no etcd found", "/etc/kubernetes/manifests", "moved away", "hint: ")
+}
+
+// memberTable returns the output of status up to its evidence.
+func memberTable(stdout string) string {
+	table, _, _ := strings.Cut(stdout, "\n\n")
+	return table
 }
