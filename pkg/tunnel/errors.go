@@ -68,8 +68,8 @@ func (e *Error) Error() string {
 	if e.KubeletCutOff() {
 		return what + ": the kubelet can't reach its API server, so it lets no one in"
 	}
-	if status, ok := apiStatus(e.Err); ok && aboutNode(status.Message) {
-		return what + ": the API server can't reach the pod's node: " + strings.TrimSpace(status.Message[strings.LastIndex(status.Message, ": ")+1:])
+	if why := e.whyNoKubelet(); why != "" {
+		return what + ": the API server can't reach the pod's node: " + why
 	}
 	if cause := deadline.DialCause(e.Err); cause != "" && errors.Is(e.Err, ErrUnreachable) {
 		return fmt.Sprintf("%s: %v: %s", what, ErrUnreachable, cause)
@@ -85,11 +85,30 @@ func (e *Error) Unwrap() error { return e.Err }
 // KubeletCutOff reports whether the pod's kubelet can't reach its API server. The pod itself may work.
 func (e *Error) KubeletCutOff() bool { return kubeletCutOff(fmt.Sprint(e.Remote, e.Err)) }
 
-// NodeRefused reports whether a pod's node has refused a connection, and so is switched on.
+// whyNoKubelet returns why the API server can't reach the pod's kubelet, or "". Over WebSocket, it has accepted the connection
+// by then, and says so on the error stream.
+func (e *Error) whyNoKubelet() string {
+	status, _ := apiStatus(e.Err)
+	message := status.Message
+	if strings.HasPrefix(e.Remote, "Internal error occurred: error ") { // dialing backend, or sending request
+		message = e.Remote
+	}
+	if !aboutNode(message) {
+		return ""
+	}
+	return strings.TrimSpace(message[strings.LastIndex(message, ": ")+1:])
+}
+
+// PodRefused reports whether the kubelet has answered, and nothing listens on the pod's port.
+func PodRefused(err error) bool {
+	failed, ok := errors.AsType[*Error](err)
+	return errors.Is(err, ErrRefused) && (!ok || failed.whyNoKubelet() == "")
+}
+
+// NodeRefused reports whether a pod or its node has refused a connection, so that the machine is on.
 func NodeRefused(err error) bool {
-	status, _ := apiStatus(err)
-	away := aboutNode(status.Message) && !strings.Contains(status.Message, "connection refused")
-	return errors.Is(err, ErrRefused) && !away
+	failed, ok := errors.AsType[*Error](err)
+	return PodRefused(err) || ok && failed.whyNoKubelet() == "connection refused"
 }
 
 // exitError means that a command in a pod ended with an exit code other than 0.

@@ -7,13 +7,16 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/logs"
@@ -121,8 +124,12 @@ const (
 func (c container) digest(ctx context.Context, client connect.Client) logs.Digest {
 	d := logs.Digest{Program: c.program}
 	latest, err := c.log(ctx, client, false)
-	if err != nil {
-		d.Unread = WhyNot("it", err)
+	switch {
+	case apierrors.IsForbidden(err):
+		d.Unread = "the right is missing"
+	case err != nil: // the API server's words begin with a long URL
+		parts := strings.Split(err.Error(), ": ")
+		d.Unread = etcd.Shorten(deadline.Reword(err, parts[len(parts)-1]))
 	}
 	if c.restarted {
 		earlier, _ := c.log(ctx, client, true) // there may be no such run

@@ -151,7 +151,7 @@ func ask(ctx context.Context, request *rest.Request) (a answer) {
 func (a answer) failure(ctx context.Context) health.Fact[health.APIRead] {
 	late := errors.Is(ctx.Err(), context.DeadlineExceeded)
 	switch {
-	case errors.Is(a.err, syscall.ECONNREFUSED), a.reached && errors.Is(a.err, tunnel.ErrRefused): // before that, it is about the kubelet
+	case errors.Is(a.err, syscall.ECONNREFUSED), a.reached && tunnel.PodRefused(a.err):
 		return health.Known(health.APIRead{Failure: "nothing listens at its port", Down: true})
 	case a.code >= http.StatusInternalServerError:
 		return health.Known(health.APIRead{Failure: fmt.Sprintf("it answers %d (%s)", a.code, etcd.Shorten(a.err))})
