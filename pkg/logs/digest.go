@@ -43,8 +43,12 @@ type Message struct {
 	Peer        string
 	Count       int
 	First, Last time.Time
+	Since       time.Time     // the first after the last pause
 	Longest     time.Duration // of those that name a time
 }
+
+// pause is longer than etcd takes to repeat a warning.
+const pause = time.Minute
 
 // The limits of a digest.
 const (
@@ -124,6 +128,9 @@ func (d *Digest) count(line Line, groups map[[2]string]int) {
 		groups[key] = at
 	}
 	m := &d.Messages[at]
+	if line.At.Sub(m.Last) > pause {
+		m.Since = line.At
+	}
 	m.Text, m.Example = latest.Text, cmp.Or(line.Error, overflow(line.Text), m.Example)
 	m.Count, m.Last, m.Longest = m.Count+1, line.At, max(m.Longest, line.Took)
 }

@@ -84,6 +84,14 @@ func TestDigestGroupsWhatIsNotUsual(t *testing.T) {
 	}
 }
 
+func TestAPauseBeginsAnotherTrouble(t *testing.T) {
+	d := logs.Digest{Program: logs.Etcd}
+	d.Read(log(`0 warn slow`, `300 warn slow`, `330 warn slow`), time.Time{})
+	if m := d.Messages[0]; !m.First.Equal(noon) || !m.Since.Equal(noon.Add(5*time.Minute)) {
+		t.Errorf("%+v", m)
+	}
+}
+
 func TestDigestFollowsRuns(t *testing.T) {
 	d := logs.Digest{Program: logs.Etcd}
 	d.Read(append(log(

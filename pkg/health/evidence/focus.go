@@ -157,7 +157,7 @@ func (r Report) logSigns() (all []sign) {
 		}
 		for _, node := range m.current {
 			if m.StandsOut {
-				all = append(all, sign{node, layer, logged, m.First})
+				all = append(all, sign{node, layer, logged, m.since})
 			}
 		}
 	}

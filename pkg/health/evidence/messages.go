@@ -22,6 +22,7 @@ type Message struct {
 	StandsOut bool           `json:"standsOut,omitempty"`
 
 	current []string // the nodes that still log it
+	since   time.Time
 	isNew   bool
 	isFresh bool // it was logged within the last seconds
 }
@@ -80,7 +81,8 @@ func (c cluster) readersOf(program logs.Program) map[string]int {
 func (m *Message) add(n *node, more logs.Message) {
 	m.Counts[n.name] += more.Count
 	if !more.Last.Before(m.Last) {
-		m.Level, m.Text, m.Last, m.Example = more.Level, more.Text, more.Last, cmp.Or(more.Example, m.Example)
+		m.Level, m.Text, m.Example = more.Level, more.Text, cmp.Or(more.Example, m.Example)
+		m.Last, m.since = more.Last, more.Since
 	}
 	if more.First.Before(m.First) {
 		m.First = more.First

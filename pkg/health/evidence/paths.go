@@ -160,7 +160,7 @@ func (n *node) toDisk() (_ Path, known bool) {
 	}
 	for _, m := range n.etcdLog().Messages {
 		if m.Text == slowSync && n.at.Sub(m.Last) < ongoing {
-			p.Took, p.StandsOut, p.since = m.Longest, true, m.First
+			p.Took, p.StandsOut, p.since = m.Longest, true, m.Since
 		}
 	}
 	if n.state != nil && n.state.WaitsForDisk {
@@ -179,7 +179,7 @@ func (n *node) fromPeer(from *node) (_ Path, known bool) {
 	complaint, complains := from.complaintAbout(n, linked)
 	switch {
 	case complains:
-		p.Step, p.Detail, p.since = stepOf(complaint.Example), complaint.Example, complaint.First
+		p.Step, p.Detail, p.since = stepOf(complaint.Example), complaint.Example, complaint.Since
 	case port.Closed():
 		p.Step, p.Detail = Unanswered, fmt.Sprintf("%s: %s", port.Address, port.Reach)
 		if port.Reach == health.PortRefused {

@@ -71,7 +71,7 @@ func (n *node) values() (v values) {
 		v.same(Settings, "etcd's memory limit", setTo(p.MemoryLimit > 0, etcd.Size(p.MemoryLimit)))
 		if n.state == nil {
 			v.either(Process, "its Node", "ready", !p.NodeReady, "not ready")
-			v.weighs(absent)
+			v.weighs(unanswered)
 		}
 	}
 	if n.state != nil {
