@@ -28,7 +28,7 @@ const (
 	agentMore    = "Agent AgentChanges AgentInAFolder AgentAlerts AgentOutlivesRepairs"
 	undeleteMore = "UndeleteCases UndeleteFindsTheAgent UndeleteLargeDefinition UndeleteKilled UndeleteThenRelabel EncryptedAtRest"
 	examples     = "Examples"
-	ownClusters  = "Accident EventsCluster EventsMove TuneApplyToTheOnlyMember RecoverWithDefaultTimings RecoverKeepsMachines ReplaceBySSH ThreeTroubles"
+	ownClusters  = "Accident EventsCluster EventsMove TuneApplyToTheOnlyMember RecoverWithDefaultTimings RecoverKeepsMachines ReplaceBySSH"
 	measuring    = "DefragUnderLoad TuneMeasuresDistances TuneAfterAnOutage CopyToACrowdedNode"
 	slowDisk     = "HealthOfASlowDisk"
 
@@ -97,6 +97,7 @@ func journeySteps() []step {
 		in(all, "undelete-more", "what is hard to bring back", journeys(undeleteMore)),
 		in(all, "examples", "every command in the help and the manual", alone(journeys(examples))),
 		in(all, "emergencies", "every row of the README's first table, with no certificate", ownCluster(journeys("Emergencies"))),
+		in(all, "troubles", "the advice for a dead disk, a dead machine, and two dead machines", ownCluster(journeys("ThreeTroubles"))),
 		in(all, "layouts", "clusters of one node, with an etcd for events, the default timings, or new machines", ownCluster(journeys(ownClusters))),
 		in(all, "measuring", "the journeys that measure round trips, disks and pauses", alone(journeys(measuring)), alone(onDisk(journeys(slowDisk)))),
 
