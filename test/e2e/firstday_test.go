@@ -27,7 +27,7 @@ func TestFirstDay(t *testing.T) {
 		if strings.HasPrefix(ours, "agent install") || strings.HasPrefix(ours, "undelete") {
 			ours += " --yes"
 		}
-		got := o.run(ours)
+		got := o.runIn(append(o.store.env(), sshEnv(t)...), ours)
 		t.Logf("$ %s\n%s%s", line[0], got.stderr, got.stdout)
 		got.wantExit(t, 0)
 		printed.WriteString(got.stdout)
