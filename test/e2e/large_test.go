@@ -206,7 +206,7 @@ func holdCommand(t *testing.T, c *exec.Cmd) *heldBackup {
 	c.Args = append(c.Args[:1:1], args...)
 	h.wait = begin(t, c, args)
 	dir := filepath.Dir(h.path)
-	for deadline := time.Now().Add(time.Minute); written(t, dir) < 4<<20; time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); written(c.Process.Pid, dir) < 4<<20; time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			h.signal(t, os.Kill)
 			t.Fatalf("the stream is not on its way after a minute: %+v", h.wait())
@@ -266,15 +266,12 @@ func wantFiles(t *testing.T, dir string, names ...string) {
 	}
 }
 
-// written is how many bytes the files in dir hold, hidden ones too.
-func written(t *testing.T, dir string) (size int64) {
-	t.Helper()
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, e := range entries {
-		if info, err := e.Info(); err == nil { // fails if the file was just renamed
+// written is how many bytes a process has put into its open files in dir. An unfinished file has no name there.
+func written(pid int, dir string) (size int64) {
+	open, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
+	for _, link := range open {
+		target, _ := os.Readlink(link) // it may have just been closed
+		if info, err := os.Stat(link); err == nil && filepath.Dir(target) == dir {
 			size += info.Size()
 		}
 	}
