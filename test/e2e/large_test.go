@@ -49,6 +49,7 @@ func survivesItsMember(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	awaitHealthy(t) // without a quorum, the snapshot would be doubtful
 	held.wantWhole(t, held.goOn(t))
 	waitReady(t)
 }
