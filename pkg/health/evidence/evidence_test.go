@@ -102,7 +102,11 @@ func TestFocus(t *testing.T) {
 		}, "[node1] certificates"},
 		"a slow disk":   {func(c cluster) { c.log(1, logs.Message{Text: "slow fdatasync", Longest: 3 * time.Second}) }, "[node1] disk"},
 		"an API server": {func(c cluster) { c.APIReads["node1"] = health.Known(health.APIRead{Failure: "500"}) }, "[node1] API server"},
-		"a limit":       {func(c cluster) { c.stop(2, "no answer in 5s"); c.Pods["node2"].CPULimit = 0.1 }, "[node2] settings"},
+		"an API server without its member": {func(c cluster) {
+			c.stop(1, "no answer in 5s")
+			c.APIReads["node1"] = health.Known(health.APIRead{Failure: "500"})
+		}, "[node1] process"},
+		"a limit": {func(c cluster) { c.stop(2, "no answer in 5s"); c.Pods["node2"].CPULimit = 0.1 }, "[node2] settings"},
 		"another's address": {func(c cluster) {
 			c.stop(0, "connection refused")
 			c.set(0, "listen-peer-urls", "https://10.0.0.11:2380")

@@ -103,7 +103,7 @@ func (r Report) pathSigns(c cluster) (all []sign) {
 	for _, p := range r.Paths {
 		w := map[PathKind]weight{FromHere: unanswered, FromAPIServer: unusable, ToDisk: stalled}[p.Kind]
 		switch {
-		case !p.StandsOut:
+		case !p.StandsOut, p.Kind == FromAPIServer && c.find(p.Node).memberFails(): // that explains it
 		case p.Kind == FromPeer:
 			peers = append(peers, p)
 			failing[endOf(p, p.Node)]++
