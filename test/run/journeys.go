@@ -26,7 +26,8 @@ const (
 	recoverMore  = "RecoverByPods RecoverAllLost RecoverBadBackup RecoverAfterPowerFailure RecoverAnOwnersCluster"
 	interrupted  = "RecoverInterrupted RecoverGivesUp"
 	agentMore    = "Agent AgentChanges AgentInAFolder AgentAlerts AgentOutlivesRepairs"
-	undeleteMore = "UndeleteCases UndeleteFindsTheAgent UndeleteLargeDefinition UndeleteKilled UndeleteThenRelabel EncryptedAtRest"
+	undeleteMore = "UndeleteFindsTheAgent UndeleteLargeDefinition UndeleteKilled UndeleteThenRelabel EncryptedAtRest"
+	manyCases    = "UndeleteCases" // beside another cluster, its namespaces are not deleted in time
 	examples     = "Examples"
 	ownClusters  = "Accident EventsCluster EventsMove TuneApplyToTheOnlyMember RecoverWithDefaultTimings RecoverKeepsMachines ReplaceBySSH"
 	measuring    = "DefragUnderLoad TuneMeasuresDistances TuneAfterAnOutage CopyToACrowdedNode"
@@ -94,7 +95,7 @@ func journeySteps() []step {
 		in(all, "rebuild-more", "rebuilds after kubeadm reset: with a rotated key, refused, and killed at each step", ownCluster(journeys("RebuildAfterReset"))),
 		in(all, "interrupted", "a recovery with a fault after each step, and recoveries that give up", journeys(interrupted)),
 		in(all, "agent-more", "changes of the agent, its chart, and repairs of its cluster", journeys(agentMore)),
-		in(all, "undelete-more", "what is hard to bring back", journeys(undeleteMore)),
+		in(all, "undelete-more", "what is hard to bring back", journeys(undeleteMore), alone(journeys(manyCases))),
 		in(all, "examples", "every command in the help and the manual", alone(journeys(examples))),
 		in(all, "emergencies", "every row of the README's first table, with no certificate", ownCluster(journeys("Emergencies"))),
 		in(all, "troubles", "the advice for a dead disk, a dead machine, and two dead machines", ownCluster(journeys("ThreeTroubles"))),
