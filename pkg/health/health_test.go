@@ -240,7 +240,7 @@ func killAll(f *Facts) {
 	for i := range f.Members {
 		kill(f, i)
 	}
-	f.Observation.Overview.Tally.HasQuorum, f.Observation.Overview.Tally.CanLose = nil, nil
+	f.Observation.Tally.HasQuorum, f.Observation.Tally.CanLose = nil, nil
 }
 
 // noListAtAll changes the facts so that no member list could be read.
@@ -250,7 +250,7 @@ func noListAtAll(f *Facts) {
 		f.Members[i].View.Member = nil
 	}
 	f.Observation.Overview = overview(f.Members)
-	f.Observation.Overview.Tally.HasQuorum = nil
+	f.Observation.Tally.HasQuorum = nil
 }
 
 // resize replaces the facts by those of a healthy cluster with n members.

@@ -16,7 +16,7 @@ func shapeCases() []checkCase {
 		{id: "H01", name: "seven", change: resize(7), level: Info, says: "waits for 4"},
 		{id: "H01", name: "nine", change: resize(9), level: Warning, says: "more than 7"},
 		{id: "H01", name: "a learner is no voter", change: asLearner(2), level: Critical, says: "2 voters"},
-		{id: "H01", name: "two clusters", change: both(resize(4), func(f *Facts) { f.Observation.Overview.Disagree = true }), level: Unmeasured, says: "different"},
+		{id: "H01", name: "two clusters", change: both(resize(4), func(f *Facts) { f.Observation.Disagree = true }), level: Unmeasured, says: "different"},
 		{id: "H01", name: "no list", change: noListAtAll, level: Unmeasured, says: noList},
 
 		{id: "H02", name: "all well", change: resize(3), level: OK, says: "1 more may fail"},
@@ -28,7 +28,7 @@ func shapeCases() []checkCase {
 			kill(f, 1)
 			kill(f, 2)
 			has := true
-			f.Observation.Overview.Tally.HasQuorum = &has
+			f.Observation.Tally.HasQuorum = &has
 		}},
 
 		{id: "H03", name: "all started", change: resize(3), level: OK, says: "all 3"},
