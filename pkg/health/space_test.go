@@ -66,13 +66,13 @@ func sizeCases() []checkCase {
 			alarm(f, 2, "NOSPACE")
 		}},
 		{id: "H20", name: "of member 0", level: Critical, says: "CORRUPT, raised by no known member (0)", fix: "don't disarm", change: func(f *Facts) {
-			f.Observation.Overview.Alarms = []etcd.Alarm{{Type: "CORRUPT"}}
+			f.Observation.Alarms = []etcd.Alarm{{Type: "CORRUPT"}}
 		}},
 		{id: "H20", name: "of a removed member", level: Critical, says: "member 99, which is no longer in the cluster", fix: "disarm", change: func(f *Facts) {
-			f.Observation.Overview.Alarms = []etcd.Alarm{{MemberID: 0x99, Type: "NOSPACE"}}
+			f.Observation.Alarms = []etcd.Alarm{{MemberID: 0x99, Type: "NOSPACE"}}
 		}},
 		{id: "H20", name: "without a member list", level: Critical, says: "raised by member 99: ", fix: "disarm", change: func(f *Facts) {
-			f.Observation.Overview.Alarms = []etcd.Alarm{{MemberID: 0x99, Type: "NOSPACE"}}
+			f.Observation.Alarms = []etcd.Alarm{{MemberID: 0x99, Type: "NOSPACE"}}
 			for i := range f.Members {
 				f.Members[i].View.Member = nil
 			}
