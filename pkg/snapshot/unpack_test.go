@@ -166,6 +166,26 @@ func TestZipAsAStream(t *testing.T) {
 	}
 }
 
+func TestZipThatFlateRefuses(t *testing.T) {
+	packed := zipOf(t, zip.Deflate, false, takeSnapshot(t))
+	files, err := zip.NewReader(bytes.NewReader(packed), int64(len(packed)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	start, err := files.File[0].DataOffset()
+	if err != nil {
+		t.Fatal(err)
+	}
+	packed[start] = 0xff // a type of block that doesn't exist
+	_, _, err = fetchAll(t, func(w io.Writer) error {
+		_, err := w.Write(packed)
+		return err
+	})
+	if !errors.Is(err, ErrDamaged) {
+		t.Errorf("got %v", err)
+	}
+}
+
 // Whatever it is packed with, a stream that goes on forever after its snapshot ends, and doesn't fill the disk.
 func TestEndlessStreamEnds(t *testing.T) {
 	whole := takeSnapshot(t)

@@ -54,7 +54,9 @@ func (s *search) inZip(ctx context.Context, data Unpacked, depth int) error {
 		if err != nil {
 			return unpackDamaged(err)
 		}
-		if err := errors.Join(s.skip(s.in(ctx, r, file.Name, depth+1)), r.Close()); err != nil {
+		err = s.skip(s.in(ctx, r, file.Name, depth+1))
+		_ = r.Close() // it only repeats the error of a read, without its kind
+		if err != nil {
 			return err
 		}
 	}
