@@ -89,5 +89,5 @@ func isStartedVoter(m etcd.MemberView) bool {
 	return m.Member != nil && !m.Member.Learner && !m.Unstarted()
 }
 
-// isHere reports whether a member is that of the node that this runs on.
+// isHere reports whether a member belongs to this node.
 func (f facts) isHere(m etcd.MemberView) bool { return f.Node != nil && m.Source == f.Own }

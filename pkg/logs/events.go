@@ -32,7 +32,7 @@ const mostEvents = 100
 
 // run is what the earlier lines of a log say about the next.
 type run struct {
-	announced bool      // its first line was seen, and that of the server was not
+	announced bool      // "Running: " was seen, and "starting an etcd server" not yet
 	starting  bool      // it replays its history, with changes of members that are long past
 	failed    time.Time // when it last logged a fatal error
 	hasFailed bool

@@ -26,8 +26,11 @@ func diagnose(seen *health.Observation, wide bool) (d diagnosis) {
 
 // remembered returns what was bad within the last hour. It returns nil if there was nothing, or if the evidence has that.
 func (d diagnosis) remembered(seen *health.Observation) *evidence.Report {
+	if d.Evidence != nil {
+		return nil
+	}
 	past := evidence.Of(seen).Remembered()
-	if d.Evidence != nil || len(past.Changes)+len(past.Logs) == 0 {
+	if len(past.Changes)+len(past.Logs) == 0 {
 		return nil
 	}
 	return &past

@@ -30,7 +30,7 @@ const (
 	refused                      // a handshake fails
 	absent                       // there is no process
 	stalled                      // the disk is slow
-	outvote                      // a value differs from that of the others
+	outvote                      // most other nodes have another value
 	lastWords                    // how a program has ended
 	measured                     // a value is wrong by itself
 	untried                      // a file was written, and etcd has not served since
