@@ -3,6 +3,7 @@ package render
 import (
 	"bytes"
 	"slices"
+	"strings"
 )
 
 // A terminal is read from its last line upwards, so a screen keeps its result near the end there. A pipe is read from the
@@ -27,7 +28,7 @@ type pendingRow struct {
 // endingLines is how far from the end a result may begin: it takes two lines, and its step three.
 const endingLines = 5
 
-// ending is the last result of a screen.
+// ending is the last result or error of a screen.
 type ending struct {
 	tone       Tone
 	word, text string
@@ -61,6 +62,13 @@ func (s *Screen) repeatResult() {
 		s.settle()
 	}
 	s.ending = ending{}
+}
+
+// headline returns what has failed, without the cause that follows it in an error's message.
+func headline(message string) string {
+	line, _, _ := strings.Cut(message, "\n")
+	what, _, _ := strings.Cut(line, ": ")
+	return strings.TrimSuffix(what, ":")
 }
 
 // noteStep records that the reader has something to do.

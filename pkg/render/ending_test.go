@@ -32,6 +32,16 @@ func TestTheResultStaysNearTheEnd(t *testing.T) {
 		}, "✓ backup  4s ago\n  • node1 is off\n  -o wide shows more\n✗ down    1 of 3\nFix: switch it on\n"},
 		"a procedure ends with its result": {terminal, procedure,
 			"✓ ok  added\n\nstart it:\n    A=1\n    B=2\n    C=3\n\n✓ ok  added; see the steps above\n"},
+		"long hints end with their error": {terminal, func(s *Screen) {
+			s.Error("no etcd found: a cause\nand more")
+			s.Next("hint", "look: kubectl etcd status")
+			s.Next("hint", "or ask: kubectl get nodes")
+		}, "error: no etcd found: a cause\n  and more\nhint: look:\n    kubectl etcd status\nhint: or ask:\n    kubectl get nodes\n" +
+			"\n✗ failed  no etcd found; see the steps above\n"},
+		"an error with a short hint is said once": {terminal, func(s *Screen) {
+			s.Error("no etcd found: a cause")
+			s.Next("hint", "look: kubectl etcd status")
+		}, "error: no etcd found: a cause\nhint: look:\n    kubectl etcd status\n"},
 		"a pipe has it once":           {Terminal{}, procedure, "ok: added\n\nstart it:\n    A=1\n    B=2\n    C=3\n"},
 		"a procedure without a result": {terminal, func(s *Screen) { s.Command("1\n2\n3\n4\n5\n6") }, "    1\n    2\n    3\n    4\n    5\n    6\n"},
 	} {

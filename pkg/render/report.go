@@ -151,6 +151,7 @@ func (s *Screen) Notice(text string) {
 func (s *Screen) Error(text string) {
 	s.later(otherRow, func() {
 		head := Cell{"error: ", Bad}
+		s.ending = ending{tone: Bad, word: "failed", text: headline(Message(text)), at: s.buf.Len()}
 		for line := range strings.SplitSeq(Message(text), "\n") {
 			s.hang(head, Cell{Text: line}, 2)
 			head = Cell{}

@@ -18,7 +18,7 @@
 //  7. [Progress] is one line that disappears.
 //  8. Colors and marks carry meaning, and the text is clear without them.
 //
-// At a terminal, the reasons for a result move above it if a step follows, and a long procedure ends with its result again.
+// At a terminal, the reasons for a result move above it if a step follows, and long steps end with their result or error again.
 // The evidence of status and health is never cut to fit: the deciding fact may be in any row.
 //
 // A pipe gets the same lines without marks and wrapping, and with times in RFC 3339.

@@ -58,8 +58,8 @@ func (s *Session) report(f Fault, ran *cobra.Command, args []string) {
 		screen = s.headed(screen)
 	}
 	screen.Error(f.Message)
+	s.addHints(screen, f.Hints)
 	_ = screen.Flush() // there is no other way to say it
-	s.Hint(f.Hints...)
 	if !stdoutIsFile(ran, args) {
 		_ = s.reportAsData(f, strings.TrimPrefix(ran.CommandPath(), CommandName+" "))
 	}
@@ -83,6 +83,11 @@ const mostWays = 2
 // Hint prints next steps on stderr. A step that begins with "or" is another way to the same end.
 func (s *Session) Hint(steps ...string) {
 	screen := s.ScreenOn(s.ErrOut)
+	s.addHints(screen, steps)
+	_ = screen.Flush() // like Noticef
+}
+
+func (s *Session) addHints(screen *render.Screen, steps []string) {
 	if all := len(steps); screen.TTY && all > mostWays && s.Verbosity == 0 {
 		others := slices.DeleteFunc(slices.Clone(steps[mostWays:]), func(step string) bool { return strings.HasPrefix(step, "or ") })
 		steps = slices.Concat(steps[:mostWays], others)
@@ -93,7 +98,6 @@ func (s *Session) Hint(steps ...string) {
 	for _, step := range steps {
 		screen.Next("hint", step)
 	}
-	_ = screen.Flush() // like Noticef
 }
 
 // reportAsData keeps stdout what -o json or -o yaml has asked for: one document, or an object on each line.
