@@ -3,7 +3,6 @@ package discover
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -13,9 +12,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 )
-
-// worksWithoutEtcd is for a user whose provider hides etcd. Not every provider has a marker.
-var worksWithoutEtcd = command.Textf("undelete, history, diff, revert and at work here, for the last minutes: %s", command.New(command.Kubernetes, "undelete"))
 
 // notFound returns the error if no cluster was found. It explains why, as far as permissions, the API
 // servers' flags or the nodes show that.
@@ -56,8 +52,8 @@ func notFound(ctx context.Context, client Client, options Options, listings []li
 	}
 	return &NotFoundError{
 		Reason: "this cluster shows neither etcd nor API servers: its control plane is hosted elsewhere",
-		Instead: command.Textf("%s; for etcd, use the kubeconfig of the cluster that hosts this control plane: %s",
-			worksWithoutEtcd, command.New(command.Nothing, "status", "--all-etcd", "--kubeconfig", "FILE")),
+		Instead: command.Textf("use the kubeconfig of the cluster that hosts this control plane: %s",
+			command.New(command.Nothing, "status", "--all-etcd", "--kubeconfig", "FILE")),
 		Unsure: nodesErr != nil,
 	}
 }
@@ -66,7 +62,7 @@ func notFound(ctx context.Context, client Client, options Options, listings []li
 func forbiddenIn(listings []listing, namespace string) error {
 	for _, l := range listings {
 		if l.err != nil && (l.namespace == namespace || l.namespace == "") {
-			return fmt.Errorf("find etcd: %w", l.err)
+			return l.err
 		}
 	}
 	return nil
@@ -246,7 +242,7 @@ func managedMarkers() []marker {
 	} {
 		all = append(all, marker{label: cloud.label, version: cloud.version, NotFoundError: NotFoundError{
 			Reason:  "this is a managed control plane (" + cloud.name + "): its etcd is not visible",
-			Instead: command.Textf("the provider manages etcd; to back up your objects, use Velero; %s", worksWithoutEtcd),
+			Instead: command.Textf("the provider manages etcd; to back up your objects, use Velero"),
 
 			Provider: cloud.name,
 		}})

@@ -45,7 +45,7 @@ func TestNotFound(t *testing.T) {
 		objects         []runtime.Object
 		reason, instead string // expected substrings
 	}{
-		{"EKS", Options{}, []runtime.Object{someNode("v1.35.1-eks-1b3fd7", "Amazon Linux 2023")}, "managed control plane (EKS)", "at work here"},
+		{"EKS", Options{}, []runtime.Object{someNode("v1.35.1-eks-1b3fd7", "Amazon Linux 2023")}, "managed control plane (EKS)", "Velero"},
 		{"EKS by label", Options{}, []runtime.Object{someNode("v1.35.1", "", "eks.amazonaws.com/nodegroup=a")}, "(EKS)", "Velero"},
 		{"GKE", Options{}, []runtime.Object{someNode("v1.35.1-gke.100", "COS")}, "(GKE)", "Velero"},
 		{"AKS", Options{}, []runtime.Object{someNode("v1.35.1", "Ubuntu", "kubernetes.azure.com/cluster=a")}, "(AKS)", "Velero"},
@@ -59,7 +59,6 @@ func TestNotFound(t *testing.T) {
 		{"MicroK8s", Options{}, []runtime.Object{someNode("v1.35.1", "Ubuntu", "microk8s.io/cluster=true")}, "dqlite", "microk8s dbctl backup"},
 		{"system service", Options{}, []runtime.Object{someNode("v1.35.1", "Ubuntu", controlPlane)}, "system services", "--endpoints https://127.0.0.1:2379"},
 		{"hosted", Options{}, []runtime.Object{someNode("v1.35.1", "Ubuntu")}, "hosted elsewhere", "kubectl etcd status --all-etcd --kubeconfig FILE"},
-		{"unknown provider", Options{}, []runtime.Object{someNode("v1.35.1", "Ubuntu")}, "hosted elsewhere", "last minutes: kubectl etcd undelete"},
 		{"Gardener", Options{}, []runtime.Object{someNode("v1.35.1", "Garden Linux", "worker.gardener.cloud/pool=a")}, "shoot of Gardener", "kubeconfig of the seed"},
 		{"HyperShift", Options{}, []runtime.Object{someNode("v1.35.1", "RHCOS", "hypershift.openshift.io/nodePool=a")}, "HyperShift", "-n NAMESPACE"},
 		{"kine", Options{}, apiServersOnly(t, "unixs:///var/lib/rancher/rke2/server/kine.sock"), "kine", "database"},

@@ -36,7 +36,7 @@ spec:
 
 	got := runWith(t, []string{"KUBECONFIG=" + api.kubeconfig}, "status")
 	got.wantExit(t, 4)
-	got.wantStderr(t, "error: no etcd found", "EKS", "hint:")
+	got.wantStderr(t, "error: no etcd found", "EKS", "hint:", "kubectl etcd undelete")
 }
 
 // bareAPIServer is a kube-apiserver with an etcd, both processes on loopback.

@@ -7,6 +7,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
@@ -35,6 +36,15 @@ func (t *Target) WhyNoEtcd(failure error, chosen bool) string {
 		return "etcd can't be reached"
 	}
 	return ""
+}
+
+// WithUndo adds to the failure to open etcd what works without it, if the API server would be read instead.
+func (t *Target) WithUndo(failure error) error {
+	if t.WhyNoEtcd(failure, false) == "" {
+		return failure
+	}
+	return WithLastHint(failure, command.Textf("undelete, history, diff, revert and at work here, for the last minutes: %s",
+		command.New(command.Kubernetes, "undelete")))
 }
 
 // IsManaged reports whether etcd can't be opened because a cloud hides it.

@@ -124,7 +124,7 @@ func (o *statusOptions) run(ctx context.Context) (err error) {
 	}
 	reached, err := o.Connect(ctx)
 	if err != nil {
-		return err
+		return o.WithUndo(err)
 	}
 	defer func() { err = errors.Join(err, connect.Close(reached)) }()
 	if o.watch {
