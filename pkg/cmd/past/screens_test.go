@@ -113,3 +113,17 @@ func TestUndeleteScreens(t *testing.T) {
 	done.Missing = []undelete.Left{{Object: undelete.Object{Object: inShop("persistentvolumeclaims", "data")}, Reason: "its volume pv-1 no longer exists"}}
 	clitest.Screen(t, "undelete-incomplete", func(s *render.Screen) { viewUndeletion(s, done) })
 }
+
+func TestWhatAControllerMadeBeforeItsCopyIsNoWarning(t *testing.T) {
+	web := undelete.NewTarget("/registry", "apps", inShop("deployments", "web"))
+	left := func(resource, name, reason string) undelete.Left {
+		return undelete.Left{Object: undelete.Object{Object: inShop(resource, name)}, Reason: reason}
+	}
+	done := undelete.Result{
+		Plan: &undelete.Plan{Target: web, ByAPIServer: true}, Verdict: undelete.OK,
+		Outcome: &undelete.Outcome{Written: 3, Took: time.Second, Conflict: []undelete.Left{
+			left("replicasets", "web-3", "it exists again"), left("jobs", "migrate", "it had finished, and would run again"),
+		}},
+	}
+	clitest.Screen(t, "undelete-copies", func(s *render.Screen) { viewUndeletion(s, done) })
+}

@@ -70,6 +70,9 @@ func viewUndeleted(s *render.Screen, done undelete.Result) {
 	named := map[registry.Object]bool{}
 	var alone, missing []string
 	for _, left := range done.Outcome.Conflict {
+		if done.Plan.ByAPIServer && left.IsMadeAgain() && !s.Wide { // it is as good as a copy, such as a Deployment's new ReplicaSet
+			continue
+		}
 		alone = append(alone, left.String()+" was left alone: "+left.Reason)
 		named[left.Object.Object] = true
 	}
