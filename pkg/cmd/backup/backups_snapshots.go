@@ -138,7 +138,7 @@ func (o *backupsOptions) printFiles(folder *source.SnapshotsError) error {
 		s.Table(table)
 		cli.ViewBeside(s, folder.Beside)
 		s.Gap()
-		s.Next("Next", "they were not verified; check the newest: "+command.New(command.Nothing, "verify", folder.Newest).String())
+		s.Next("Next", "they were not verified; check the newest: "+folder.Verify().String())
 		viewFreshness(s, whole, o.HintFlags, false)
 	})
 	return cmp.Or(err, exitFor(whole.Verdict))

@@ -54,6 +54,7 @@ type SnapshotFile struct {
 	Bytes int64     `json:"bytes"`
 
 	written time.Time
+	unseen  bool // its content can't be seen, so only its name counts
 }
 
 func newSnapshotFile(name string, size int64, written time.Time) SnapshotFile {
@@ -165,6 +166,7 @@ func classifyFiles(ctx context.Context, files []SnapshotFile, glance func(contex
 
 func (d *Folder) add(f SnapshotFile, content snapshot.Content) {
 	named := usualWord.MatchString(f.Name) && usualEnding.MatchString(f.Name)
+	f.unseen = content == snapshot.Unseen
 	switch {
 	case content == snapshot.HasSnapshot, content == snapshot.Unseen && named:
 		d.Snapshots = append(d.Snapshots, f)

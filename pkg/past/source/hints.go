@@ -3,6 +3,7 @@ package source
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -160,11 +161,9 @@ func (e *SnapshotsError) ways(f hint.Failure) []command.Text {
 		return hint.Texts("backup deletes its own old snapshots if it runs in their folder with a rule: %s",
 			command.New(command.Cluster, "backup", "--keep-last", rerun.Number.String()))
 	case len(e.Files) == 0 && !f.Given("--identity"):
-		return hint.Texts("correct the location; or, if these are encrypted snapshots, check the newest with its key: %s",
-			command.New(command.Nothing, "verify", e.Newest, "--identity", "FILE"))
+		return hint.Texts("correct the location; or, if these are encrypted snapshots, check the newest with its key: %s", e.Verify())
 	case len(e.Files) == 0:
-		return hint.Texts("correct the location, or see why the newest can't be read: %s",
-			command.New(command.Nothing, "verify", e.Newest, "--identity", "FILE"))
+		return hint.Texts("correct the location, or see why the newest can't be read: %s", e.Verify())
 	case f.In("verify"):
 		return hint.Texts("name one of them, such as the newest: %s", rerun.For(newest).Without(ofArchives...).Without("--etcd"))
 	case f.InRestore(), f.In("recover", "top"):
@@ -172,7 +171,15 @@ func (e *SnapshotsError) ways(f hint.Failure) []command.Text {
 	case f.InPast(), f.In("export"):
 		return hint.Texts("name one of them, such as the newest: %s", asFile)
 	}
-	return hint.Texts("name one of them instead; this checks the newest: %s", command.New(command.Nothing, "verify", e.Newest))
+	return hint.Texts("name one of them instead; this checks the newest: %s", e.Verify())
+}
+
+// Verify returns the command that checks the newest file, with a placeholder for its key if it seems to be encrypted.
+func (e *SnapshotsError) Verify() command.Command {
+	if n := len(e.Files); n == 0 || e.Files[n-1].unseen || strings.HasSuffix(e.Files[n-1].Name, ".age") {
+		return command.New(command.Nothing, "verify", e.Newest, "--identity", "FILE")
+	}
+	return command.New(command.Nothing, "verify", e.Newest)
 }
 
 // Hint implements [hint.Error].
