@@ -21,7 +21,7 @@ type churnOptions struct {
 	rounds                   int
 }
 
-// benchBusy compares the restore of a base and as many changes with etcdutl, and then with ten times the changes.
+// benchBusy compares the restore of a base and as many changes with etcdutl, also as a snapshot, and then with ten times the changes.
 func benchBusy(ctx context.Context, o churnOptions) error {
 	err := o.with(ctx, 300_000, 300_000, func(b *churnBench) (err error) {
 		b.tools, err = binaries.Etcd(ctx, os.Stderr, binaries.EtcdVersion)
@@ -32,7 +32,11 @@ func benchBusy(ctx context.Context, o churnOptions) error {
 		if _, err := one("", append([]string{b.plugin, "export", "-f", b.snapshot}, b.source()...)...).time(ctx, b.work); err != nil {
 			return err
 		}
-		return b.race(ctx, one("etcdutl on a snapshot of that moment", b.etcdutl(0, oneMember)...))
+		etcdutl := one("etcdutl on a snapshot of that moment", b.etcdutl(0, oneMember)...)
+		if err := b.race(ctx, etcdutl); err != nil {
+			return err
+		}
+		return race(ctx, b.rounds, b.out, b.restore("restore FILE of it, half of which is history", oneMember, b.snapshot), etcdutl)
 	})
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -115,6 +116,10 @@ func (a archive) snapshot(ctx context.Context, m Moment, dir string, r *Restorab
 	}
 	if err := r.createScratch(dir); err != nil {
 		return err
+	}
+	if base := r.Plan.Chain.Base.Info.StoredSize; r.Plan.Bytes-base < base/10 {
+		// It may become a member's database. After more changes, a restore writes a smaller one, and the disk is busy with that.
+		durable.WriteBack(r.scratch)
 	}
 	later := r.Plan.readLater(ctx, dir, 0)
 	defer later.close()

@@ -148,6 +148,9 @@ func (f file) snapshot(ctx context.Context, m Moment, dir string, r *Restorable)
 	if err != nil || f.path == "-" || !snapshot.LooksPlain(f.path) || m.CheckPast() != nil || restore.CheckRoom(f.path, 2*info.Size(), dir) != nil {
 		return f.inPlace(ctx, m, dir, r) // it or the plan explains what is wrong
 	}
+	if m.when().Latest && snapshot.Shrinks(ctx, f.path) { // a copy would only be read once more, and deleted
+		return f.inPlace(ctx, m, dir, r)
+	}
 	if r.scratch, err = durable.CreateLinkable(dir); err != nil {
 		return f.inPlace(ctx, m, dir, r)
 	}
@@ -174,6 +177,7 @@ func (f file) inPlace(ctx context.Context, m Moment, dir string, r *Restorable) 
 	if err := r.createScratch(dir); err != nil {
 		return err
 	}
+	durable.WriteBack(r.scratch) // it may become a member's database
 	if err := r.File.Copy(ctx, r.scratch); err != nil {
 		return fmt.Errorf("copy the base: %w", err)
 	}

@@ -75,7 +75,6 @@ func (r *Restorable) createScratch(dir string) (err error) {
 	if r.scratch, err = durable.CreateTemp(dir); err != nil {
 		return fmt.Errorf("make a scratch file: %w", err)
 	}
-	durable.WriteBack(r.scratch) // it becomes a member's database
 	return nil
 }
 
