@@ -128,11 +128,15 @@ func (w *world) read(ctx context.Context, ended []string) error {
 func (w *world) mayBelong(whole Target) (values []past.KeyValue) {
 	sealed := map[registry.Object]bool{}
 	for _, o := range w.lost {
-		sealed[o.Object] = o.meta == nil
+		if o.meta == nil {
+			sealed[o.Object] = true
+		}
 	}
-	for _, o := range w.lost {
-		ownerSealed := slices.ContainsFunc(ownerNames(o.Namespace, o.owners()), func(owner registry.Object) bool { return sealed[owner] })
-		if w.back[o.Object] == nil && !whole.contains(o.Object) && (o.meta == nil || ownerSealed || o.Resource == "ipaddresses") {
+	isSealed := func(owner registry.Object) bool { return sealed[owner] }
+	for _, o := range w.lost { // a selector does this at hundreds of moments, so the slow tests come last
+		ownerSealed := len(sealed) > 0 && slices.ContainsFunc(ownerNames(o.Namespace, o.owners()), isSealed)
+		matters := o.meta == nil || ownerSealed || o.Resource == "ipaddresses"
+		if matters && w.back[o.Object] == nil && !whole.contains(o.Object) {
 			values = append(values, o.stored.KeyValue)
 		}
 	}
