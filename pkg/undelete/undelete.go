@@ -131,8 +131,11 @@ type Left struct {
 // existsAgain means that someone created an object with the same name.
 const existsAgain = "it exists again"
 
-// IsMadeAgain reports whether another object has its name now, and nothing of it is lost but its UID.
-func (l Left) IsMadeAgain() bool { return l.Reason == existsAgain && l.loss == "" }
+// IsMadeAgain reports whether an equal object has its name now, or one that its controller has made. A ServiceAccount doesn't
+// count: that of a new namespace is not compared, and may lack its pull secrets.
+func (l Left) IsMadeAgain() bool {
+	return l.Reason == existsAgain && l.loss == "" && l.Resource != "serviceaccounts"
+}
 
 // Plan is what would be written back. It holds the objects' values in memory, so it can still run if etcd is compacted
 // while the user reviews it.

@@ -123,6 +123,7 @@ func TestWhatAControllerMadeBeforeItsCopyIsNoWarning(t *testing.T) {
 		Plan: &undelete.Plan{Target: web, ByAPIServer: true}, Verdict: undelete.OK,
 		Outcome: &undelete.Outcome{Written: 3, Took: time.Second, Conflict: []undelete.Left{
 			left("replicasets", "web-3", "it exists again"), left("jobs", "migrate", "it had finished, and would run again"),
+			left("serviceaccounts", "default", "it exists again"),
 		}},
 	}
 	clitest.Screen(t, "undelete-copies", func(s *render.Screen) { viewUndeletion(s, done) })
