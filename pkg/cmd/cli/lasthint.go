@@ -24,6 +24,9 @@ func lastHints(f hint.Failure) []command.Text {
 	if err, ok := errors.AsType[*lastHintError](f.Err); ok {
 		return []command.Text{err.hint}
 	}
+	if IsManaged(f.Err) && !f.InPast() {
+		return []command.Text{undoWithoutEtcd}
+	}
 	return nil
 }
 

@@ -38,13 +38,16 @@ func (t *Target) WhyNoEtcd(failure error, chosen bool) string {
 	return ""
 }
 
+// undoWithoutEtcd promises no success: an API server without its etcd refuses everyone, as if rights were missing.
+var undoWithoutEtcd = command.Textf("undelete, history, diff, revert and at need only your own rights, for the last minutes: %s",
+	command.New(command.Kubernetes, "undelete"))
+
 // WithUndo adds to the failure to open etcd what works without it, if the API server would be read instead.
 func (t *Target) WithUndo(failure error) error {
-	if t.WhyNoEtcd(failure, false) == "" {
+	if t.Given("namespace") || t.WhyNoEtcd(failure, false) == "" { // etcd may be in another namespace
 		return failure
 	}
-	return WithLastHint(failure, command.Textf("undelete, history, diff, revert and at work here, for the last minutes: %s",
-		command.New(command.Kubernetes, "undelete")))
+	return WithLastHint(failure, undoWithoutEtcd)
 }
 
 // IsManaged reports whether etcd can't be opened because a cloud hides it.
