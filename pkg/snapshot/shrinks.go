@@ -43,7 +43,8 @@ func (f *boltFile) leafAt(id uint64, place float64) (leaf page, leaves float64, 
 		place *= float64(p.count)
 		child := min(int(place), p.count-1)
 		place, leaves = place-float64(child), leaves*float64(p.count)
-		if _, id, err = p.branch(child); err != nil {
+		_, id, err = p.branch(child)
+		if err != nil {
 			return p, 0, err
 		}
 	}
