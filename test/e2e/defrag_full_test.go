@@ -128,9 +128,22 @@ func fullOfHistory(t *testing.T, n *cluster.Node) {
 }
 
 func fullOfFreePages(t *testing.T, n *cluster.Node) {
-	deleted, err := writeUntilFull(t, n, sameKey).Delete(t.Context(), sameKey(0))
+	client := writeUntilFull(t, n, sameKey)
+	_, err := client.Delete(t.Context(), sameKey(0))
 	must(t, err)
-	mustRun(t, "compact", "--until", fmt.Sprint(deleted.Header.Revision), "--physical", "--yes", patient)
+	var last int64
+	eventually(t, time.Minute, "the API servers' leases have expired, which would be new history", func() error {
+		leases, err := client.Get(t.Context(), "/registry/masterleases/", clientv3.WithPrefix(), clientv3.WithCountOnly())
+		if err != nil {
+			return err
+		}
+		last = leases.Header.Revision
+		if leases.Count > 0 {
+			return fmt.Errorf("%d are left", leases.Count)
+		}
+		return nil
+	})
+	mustRun(t, "compact", "--until", fmt.Sprint(last), "--physical", "--yes", patient)
 	followFix(t, "defrag")
 }
 
