@@ -59,7 +59,7 @@ func TestHealthOfAStuckLearner(t *testing.T) {
 
 	learner.end()
 	write(t, voter, 0) // more entries than there were
-	c.finds("H04", health.Warning, "learner is a learner: it does not answer", "% of the leader's log", "kubectl etcd member remove learner")
+	c.finds("H04", health.Warning, "learner is a learner: it does not answer", "% of the leader's log", "start etcd on learner")
 	c.finds("H14", health.OK, "entries behind the leader, in StateProbe: it is down")
 
 	c.run(1, binaries.EtcdVersion)
