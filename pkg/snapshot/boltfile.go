@@ -234,24 +234,32 @@ func (f *boltFile) last(ctx context.Context, b bucket) (key []byte, err error) {
 		err := f.walk(ctx, b, bounds{}, func(e entry) error { key = bytes.Clone(e.key); return nil })
 		return key, err
 	}
-	id := b.root
+	p, _, err := f.leafAt(b.root, 1)
+	if err != nil || p.count == 0 {
+		return nil, err
+	}
+	e, err := p.leaf(p.count - 1)
+	return bytes.Clone(e.key), err
+}
+
+// leafAt returns the leaf at a place in a tree, from 0 to 1, and how many leaves the tree would have if all its branches
+// were like those on the way. The mean of that over all places is the true number (Knuth's estimate of a tree's size).
+func (f *boltFile) leafAt(id uint64, place float64) (leaf page, leaves float64, err error) {
+	leaves = 1
 	for depth := 0; ; depth++ {
 		p, err := f.page(id, depth)
-		if err != nil {
-			return nil, err
-		}
-		if p.flags == flagLeaf {
-			if p.count == 0 {
-				return nil, nil
-			}
-			e, err := p.leaf(p.count - 1)
-			return bytes.Clone(e.key), err
+		if err != nil || p.flags == flagLeaf {
+			return p, leaves, err
 		}
 		if p.flags != flagBranch || p.count == 0 {
-			return nil, damaged("page %d: flags %#x and %d elements are not valid in a tree", id, p.flags, p.count)
+			return p, 0, damaged("page %d: flags %#x and %d elements are not valid in a tree", id, p.flags, p.count)
 		}
-		if _, id, err = p.branch(p.count - 1); err != nil {
-			return nil, err
+		place *= float64(p.count)
+		child := min(int(place), p.count-1)
+		place, leaves = place-float64(child), leaves*float64(p.count)
+		_, id, err = p.branch(child)
+		if err != nil {
+			return p, 0, err
 		}
 	}
 }

@@ -28,28 +28,6 @@ func Shrinks(ctx context.Context, path string) bool {
 	return live < 0.8*float64(size)
 }
 
-// leafAt returns the leaf at a place in a tree, from 0 up to 1, and how many leaves the tree would have if all its branches
-// were like those on the way. The mean of that over all places is the true number (Knuth's estimate of a tree's size).
-func (f *boltFile) leafAt(id uint64, place float64) (leaf page, leaves float64, err error) {
-	leaves = 1
-	for depth := 0; ; depth++ {
-		p, err := f.page(id, depth)
-		if err != nil || p.flags == flagLeaf {
-			return p, leaves, err
-		}
-		if p.flags != flagBranch || p.count == 0 {
-			return p, 0, damaged("page %d: flags %#x and %d elements are not valid in a tree", id, p.flags, p.count)
-		}
-		place *= float64(p.count)
-		child := min(int(place), p.count-1)
-		place, leaves = place-float64(child), leaves*float64(p.count)
-		_, id, err = p.branch(child)
-		if err != nil {
-			return p, 0, err
-		}
-	}
-}
-
 // liveShare returns the share of a leaf's records that add a key to the database. Each of the others has made an earlier
 // record history.
 func (d *Database) liveShare(leaf page) float64 {
