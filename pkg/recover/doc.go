@@ -38,9 +38,9 @@
 //   - etcd refuses writes, runs on other data, or its certificates are rejected.
 //   - The new data can't be moved into place.
 //
-// An API server that has closed its port gets two seconds to finish its requests. A kubelet that has not reached an API
-// server since it started stops no pod. So what still runs after 25 seconds is killed, but only if the kubelet answers
-// on its default health port, 10248.
+// In a pod, an API server that has closed its port gets two seconds to finish its requests, and etcd gets one. A kubelet
+// that has not reached an API server since it started stops no pod. So what still runs after 25 seconds is killed, but
+// only if the kubelet answers on its default health port, 10248.
 //
 // A transfer is given up after 3 minutes of silence, or 30 for a node that verifies data. Through a pod, client-go
 // waits only 61 seconds for a heartbeat, which queues behind the data.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"strings"
 	"syscall"
 	"time"
@@ -18,6 +19,9 @@ import (
 // drainTime is how long an API server may go on after it has closed its port, to finish the requests that it has.
 const drainTime = 2 * time.Second
 
+// leaveTime is how long etcd may go on after it has closed the port of its health page.
+const leaveTime = time.Second
+
 // kubeletTime is how long the kubelet may take to stop a pod. At worst, it reads the manifests every 20 seconds.
 const kubeletTime = 25 * time.Second
 
@@ -28,7 +32,12 @@ func (r *run) stop(ctx context.Context) (done bool, err error) {
 	if done, err = r.halt(ctx, &r.since.clientsHeld, clientParts...); !done {
 		return false, cmp.Or(err, r.killDrained(ctx))
 	}
-	return r.halt(ctx, &r.since.etcdHeld, node.Etcd)
+	done, err = r.halt(ctx, &r.since.etcdHeld, node.Etcd)
+	if done || err != nil {
+		r.since.etcdClosed = time.Time{}
+		return done, err
+	}
+	return false, r.killLeaving(ctx)
 }
 
 // halt holds parts, and kills them if the kubelet doesn't: one that has not reached an API server since it started stops no
@@ -69,16 +78,38 @@ func (r *run) killDrained(ctx context.Context) error {
 	if !r.Runner().Pod(node.APIServer) { // it is one process with etcd
 		return nil
 	}
-	connection, err := (&net.Dialer{Timeout: deadline.Scale(ctx, time.Second)}).DialContext(ctx, "tcp", r.APIServer)
+	if closedFor(ctx, r.APIServer, &r.since.closed) < drainTime {
+		return nil
+	}
+	return r.Runner().Kill(node.APIServer)
+}
+
+// killLeaving kills an etcd that has closed its port. A leader would try to hand over to a member that is stopping too, for
+// 5 seconds and two election timeouts (Stop in server/etcdserver/server.go). All that it has confirmed is in its log.
+// An etcd that is starting has no port either, so it is left alone if its kubelet is dead.
+func (r *run) killLeaving(ctx context.Context) error {
+	if !r.Runner().Pod(node.Etcd) { // a unit would count as failed, and run its OnFailure
+		return nil
+	}
+	health, err := url.Parse(r.Health)
+	if err != nil {
+		return err
+	}
+	if closedFor(ctx, health.Host, &r.since.etcdClosed) >= leaveTime && r.AskKubelet(ctx) == nil {
+		return r.Runner().Kill(node.Etcd)
+	}
+	return nil
+}
+
+// closedFor returns for how long an address has refused connections. first keeps when that began.
+func closedFor(ctx context.Context, address string, first *time.Time) time.Duration {
+	connection, err := (&net.Dialer{Timeout: deadline.Scale(ctx, time.Second)}).DialContext(ctx, "tcp", address)
 	if err == nil {
 		_ = connection.Close() // nothing was sent
 	}
 	if !errno.Is(err, syscall.ECONNREFUSED) {
-		r.since.closed = time.Time{}
-		return nil
+		*first = time.Time{}
+		return 0
 	}
-	if passed(&r.since.closed) < drainTime {
-		return nil
-	}
-	return r.Runner().Kill(node.APIServer)
+	return passed(first)
 }

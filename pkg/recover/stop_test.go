@@ -45,6 +45,18 @@ func (p *process) endsWithin(limit time.Duration) bool {
 	}
 }
 
+func (r *run) stopsWithin(t *testing.T, limit time.Duration) bool {
+	t.Helper()
+	for began := time.Now(); time.Since(began) < limit; time.Sleep(100 * time.Millisecond) {
+		if done, err := r.stop(t.Context()); err != nil {
+			t.Fatal(err)
+		} else if done {
+			return true
+		}
+	}
+	return false
+}
+
 // TestKillDrained has an API server that never ends by itself. It is killed only after it has closed its port.
 func TestKillDrained(t *testing.T) {
 	t.Parallel()
@@ -56,21 +68,38 @@ func TestKillDrained(t *testing.T) {
 	}
 	defer port.Close()
 	r.APIServer = port.Addr().String()
-	stopsWithin := func(limit time.Duration) bool {
-		for began := time.Now(); time.Since(began) < limit; time.Sleep(100 * time.Millisecond) {
-			if done, err := r.stop(t.Context()); err != nil {
-				t.Fatal(err)
-			} else if done {
-				return true
-			}
-		}
-		return false
-	}
-	if stopsWithin(2*drainTime) || !exists(r.manifest(etcdPod)) {
+	if r.stopsWithin(t, 2*drainTime) || !exists(r.manifest(etcdPod)) {
 		t.Fatal("it was killed, or has lost its etcd, while it listened")
 	}
 	port.Close()
-	if !stopsWithin(time.Minute) {
+	if !r.stopsWithin(t, time.Minute) {
+		t.Error("it was not killed")
+	}
+}
+
+// TestALeavingEtcdIsNotWaitedFor has an etcd that never ends by itself. It is killed only after it has closed its port, and
+// only if a kubelet can start it again.
+func TestALeavingEtcdIsNotWaitedFor(t *testing.T) {
+	t.Parallel()
+	needs.Time(t, "it waits out a limit")
+	answers := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+	kubelet, health := httptest.NewServer(answers), httptest.NewServer(answers)
+	defer kubelet.Close()
+	defer health.Close()
+	r, etcd := withoutKubelet(t, etcdPod)
+	r.Kubelet, r.Health = kubelet.URL, health.URL+"/health"
+	if r.stopsWithin(t, 2*leaveTime) {
+		t.Fatal("it was killed while it listened")
+	}
+	r.Kubelet, r.Health = "http://127.0.0.1:1", "http://127.0.0.1:1/health"
+	if r.stopsWithin(t, 2*leaveTime) {
+		t.Fatal("it was killed although its kubelet is dead")
+	}
+	r.Kubelet, r.since = kubelet.URL, since{etcdHeld: time.Now().Add(time.Hour)} // the kubelet's own time never ends
+	if _, err := r.stop(t.Context()); err != nil || etcd.endsWithin(leaveTime) {
+		t.Fatalf("it got no time after closing its port: %v", err)
+	}
+	if !r.stopsWithin(t, time.Minute) {
 		t.Error("it was not killed")
 	}
 }
