@@ -26,7 +26,7 @@ func main() {
 	rounds := flag.Int("rounds", 5, "rounds; each measures every contestant once")
 	plugin := flag.String("plugin", "bin/kubectl-etcd", "the built plugin")
 	only := flag.String("only", "",
-		"one part: fitness, growth, look, contexts, million, width, follow, restore, busy, churn, archive, past, history, copy, top, recover, "+
+		"one part: fitness, growth, look, contexts, million, width, beside, follow, restore, busy, churn, archive, past, history, copy, top, recover, "+
 			"agent, relay or snapshot")
 	restoreSize := flag.Int("restore-mb", 0, "restore: size of the database, MB; by default 1200 and then 8000")
 	keys := flag.Int("keys", 100_000, "archive: keys of the base, 1 KiB each")
@@ -39,7 +39,7 @@ func main() {
 	earlier := flag.String("earlier", "", "agent, busy, churn, top: another build to compare with; agent builds one by default")
 	data := flag.String("data", "", "busy, churn, top: an existing folder that keeps the generated data for the next run")
 	sizes := flag.String("sizes", "10000,100000", "width: the two numbers of objects; there are as many changes")
-	rows := flag.String("rows", "", `width: only the rows whose "COMMAND, SOURCE" matches this regular expression`)
+	rows := flag.String("rows", "", `width, beside: only the rows whose "COMMAND, SOURCE" matches this regular expression`)
 	delay := flag.Duration("delay", 20*time.Millisecond, "width: the round trip to etcd, the API server and the bucket")
 	flag.Parse()
 	churn := churnOptions{plugin: *plugin, earlier: *earlier, profile: *profile, data: *data, rounds: *rounds}
@@ -53,6 +53,7 @@ func main() {
 		{"contexts", func() error { return benchContexts(ctx, *plugin, *rounds) }},
 		{"million", func() error { return benchMillion(ctx, *plugin, *rounds) }},
 		{"width", func() error { return benchWidth(ctx, *plugin, *sizes, *rows, *delay) }},
+		{"beside", func() error { return benchBeside(ctx, *plugin, *rows, *rounds) }},
 		{"follow", func() error { return benchFollow(ctx, *plugin, *size, *rounds) }},
 		{"busy", func() error { return benchBusy(ctx, churn) }},
 		{"churn", func() error { return benchChurn(ctx, churn) }},

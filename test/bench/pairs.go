@@ -19,9 +19,13 @@ import (
 type contestant struct {
 	name  string
 	calls [][]string
+	exit  int    // a code that is no failure, besides 0
+	shows string // is in the output of the last program, if that has done its work
 }
 
-func one(name string, call ...string) contestant { return contestant{name, [][]string{call}} }
+func one(name string, call ...string) contestant {
+	return contestant{name: name, calls: [][]string{call}}
+}
 
 // timing is one run of a contestant.
 type timing struct {
@@ -47,9 +51,12 @@ func (c contestant) time(ctx context.Context, cache string) (t timing, err error
 		err := cmd.Wait()
 		t.wall, t.memory, t.scratch = t.wall+time.Since(began), max(t.memory, peak()), max(t.scratch, scratch())
 		t.cpu, t.output = t.cpu+cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), output.String()
-		if err != nil {
+		if err != nil && (c.exit == 0 || cmd.ProcessState.ExitCode() != c.exit) {
 			return t, fmt.Errorf("%s: %w: %.2000s", strings.Join(call, " "), err, t.output)
 		}
+	}
+	if !strings.Contains(t.output, c.shows) {
+		return t, fmt.Errorf("the output of %s lacks %q: %.2000s", c.name, c.shows, t.output)
 	}
 	return t, nil
 }

@@ -128,7 +128,10 @@ func (b *restoreBench) fromFile(ctx context.Context) error {
 		return err
 	}
 	return race(ctx, b.rounds, b.out, b.restore("restore FILE, three members", threeMembers, b.snapshot),
-		contestant{"etcdutl snapshot restore, three times", [][]string{b.etcdutl(0, threeMembers), b.etcdutl(1, threeMembers), b.etcdutl(2, threeMembers)}})
+		contestant{
+			name:  "etcdutl snapshot restore, three times",
+			calls: [][]string{b.etcdutl(0, threeMembers), b.etcdutl(1, threeMembers), b.etcdutl(2, threeMembers)},
+		})
 }
 
 func (b *restoreBench) fromArchive(ctx context.Context) error {

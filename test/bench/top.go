@@ -29,6 +29,7 @@ type topBench struct {
 	endpoints        []string
 	clients          []*clientv3.Client // one for each member, as API servers have
 	keys             int
+	loadPrefix       string // comes before the keys of the others' puts, to keep them away from the objects
 }
 
 func benchTop(ctx context.Context, b *topBench, data string, mib, rounds int) (err error) {
@@ -216,7 +217,7 @@ func (b *topBench) beside(ctx context.Context, rounds int, out string, contestan
 		runs[c.name], puts[c.name], memory[c.name] = append(runs[c.name], t.wall), append(puts[c.name], during...), max(memory[c.name], t.memory)
 	}
 	for _, c := range contestants {
-		if _, err := fmt.Fprintf(os.Stdout, "  %-30s %6.2f s %5.0f MB; %d puts of others: at most %s, p99 %s, %.2f times that beside etcdctl (goal: 2)\n",
+		if _, err := fmt.Fprintf(os.Stdout, "  %-36s %6.2f s %5.0f MB; %d puts of others: at most %s, p99 %s, %.2f times that beside etcdctl (goal: 2)\n",
 			c.name, p(runs[c.name], 50).Seconds(), memory[c.name], len(puts[c.name]), p(puts[c.name], 100), p(puts[c.name], 99),
 			float64(p(puts[c.name], 99))/float64(p(puts[save.name], 99))); err != nil {
 			return err
@@ -244,7 +245,7 @@ func (b *topBench) writeSteadily(ctx context.Context) (stop func() ([]time.Durat
 				ctx, cancel := context.WithTimeout(ctx, time.Minute)
 				defer cancel()
 				began := time.Now()
-				_, err := b.clients[i%len(b.clients)].Put(ctx, topKey(i*7919%b.keys), value(1024))
+				_, err := b.clients[i%len(b.clients)].Put(ctx, b.loadPrefix+topKey(i*7919%b.keys), value(1024))
 				took := time.Since(began)
 				mu.Lock()
 				defer mu.Unlock()

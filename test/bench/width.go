@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"regexp"
 	"strings"
 	"time"
@@ -117,15 +116,9 @@ func (l *lab) measure(ctx context.Context, r row) (c cell, err error) {
 	}
 	limited, cancel := context.WithTimeout(ctx, cellLimit)
 	defer cancel()
-	c.timing, err = one("", l.call(r, out, bucketAt(address))...).time(limited, cache)
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == r.exit {
-		err = nil
-	}
-	switch {
-	case limited.Err() != nil:
+	c.timing, err = l.contestant(r, out, bucketAt(address)).time(limited, cache)
+	if limited.Err() != nil {
 		err = fmt.Errorf("stopped after %s", cellLimit)
-	case err == nil && !strings.Contains(c.output, r.shows):
-		err = fmt.Errorf("its output lacks %q: %.2000s", r.shows, c.output)
 	}
 	after, restErr := l.restingCPU(ctx)
 	c.etcd, c.traffic = max(after-before, 0), l.take()

@@ -46,14 +46,10 @@ func (l *lab) file(name string) string { return filepath.Join(l.dir, name) }
 
 // open makes the sources that the rows need. Call close even after an error.
 func (l *lab) open(ctx context.Context, size int, rows []row) error {
-	if err := l.makeDir(); err != nil {
+	if err := l.writeStory(ctx, size); err != nil {
 		return err
 	}
-	l.story = newStory(size)
 	defer func() { l.story.changes = nil }() // they are large
-	if err := l.writeSnapshot(ctx); err != nil {
-		return err
-	}
 	if err := l.startServers(ctx); err != nil {
 		return err
 	}
@@ -84,15 +80,17 @@ func (l *lab) serveUntilClosed(handler http.Handler) string {
 	return address
 }
 
-func (l *lab) writeSnapshot(ctx context.Context) error {
+// writeStory makes the lab's folder, a story, and its snapshot.
+func (l *lab) writeStory(ctx context.Context, size int) error {
+	if err := l.makeDir(); err != nil {
+		return err
+	}
+	l.story = newStory(size)
 	path := l.file("snapshot.db")
 	if err := writeChanges(path, l.story.changes); err != nil {
 		return err
 	}
-	if err := errors.Join(markCompacted(path, l.story.bounds[0]), seal(ctx, path)); err != nil {
-		return err
-	}
-	return l.restoreEtcd(ctx, path)
+	return errors.Join(markCompacted(path, l.story.bounds[0]), seal(ctx, path))
 }
 
 func writeChanges(path string, changes []segment.Change) error {
@@ -195,8 +193,11 @@ func hashOf(ctx context.Context, path string) (segment.Hash, error) {
 	return segment.Hash{Member: 1, Revision: segment.Revision(d.Revision), CompactRevision: segment.Revision(d.CompactRevision), Hash: sum}, err
 }
 
-// startServers starts etcd, and a stand-in for the API server that has its objects, and a pod for it.
+// startServers starts etcd with the snapshot, and the API servers.
 func (l *lab) startServers(ctx context.Context) error {
+	if err := l.restoreEtcd(ctx, l.file("snapshot.db")); err != nil {
+		return err
+	}
 	stop, err := l.startEtcd(ctx)
 	if stop != nil {
 		l.stops = append(l.stops, stop)
@@ -205,6 +206,11 @@ func (l *lab) startServers(ctx context.Context) error {
 		return err
 	}
 	l.farEtcd = l.serveUntilClosed(etcdProxy(l.endpoint))
+	return l.startAPIServers(l.farEtcd)
+}
+
+// startAPIServers starts stand-ins that have the objects of etcd, and a pod that leads to a member.
+func (l *lab) startAPIServers(member string) error {
 	api := apiserver.New(fmt.Sprintf(controlPlaneNode, 0), fmt.Sprintf(etcdPod, 0))
 	added := api.Read
 	api.Types, api.Read = labTypes, func(ctx context.Context, q apiserver.Query) ([]string, int64, error) {
@@ -218,7 +224,7 @@ func (l *lab) startServers(ctx context.Context) error {
 	api.Page("/readyz", "ok")
 	api.Page("/readyz/", "ok")
 	api.ReviewAccess(func(*authorizationv1.ResourceAttributes) bool { return true })
-	api.ForwardPorts(func(string) string { return strings.TrimPrefix(l.farEtcd, "http://") })
+	api.ForwardPorts(func(string) string { return strings.TrimPrefix(member, "http://") })
 	servers := make([]string, labContexts)
 	for i := range servers {
 		servers[i] = l.serveUntilClosed(api)

@@ -83,8 +83,8 @@ type row struct {
 
 func (r row) String() string { return r.name + ", " + string(r.source) }
 
-// call returns the row's command line. It may write to the folder out, and to an empty bucket.
-func (l *lab) call(r row, out, emptyBucket string) []string {
+// contestant returns the row's command. It may write to the folder out, and to an empty bucket.
+func (l *lab) contestant(r row, out, emptyBucket string) contestant {
 	call, words := []string{"env", "KUBECONFIG=" + l.file("kubeconfig"), l.plugin}, l.words(r.source, out, emptyBucket)
 	for word := range strings.FieldsSeq(r.line) {
 		if meaning, ok := words[word]; ok {
@@ -93,7 +93,7 @@ func (l *lab) call(r row, out, emptyBucket string) []string {
 			call = append(call, word)
 		}
 	}
-	return call
+	return contestant{name: r.String(), calls: [][]string{call}, exit: r.exit, shows: r.shows}
 }
 
 // words returns what the words in capitals mean for a source.
