@@ -52,8 +52,8 @@
 //
 // # Starting again
 //
-// With etcd's initial corruption check, members that start together may wait for each other: for each peer, 5 seconds plus
-// two election timeouts. A job that is killed goes on from its journal up to 20 times.
+// The etcd pods start in turn (turn.go). Services start together, and may wait for each other in etcd's initial corruption
+// check. A job that is killed goes on from its journal up to 20 times.
 //
 // On k3s, the API server and the controllers are one process. So the recovery holds the Leases of the controller manager
 // and the scheduler, for at most 13 minutes. k3s's own controllers don't wait.

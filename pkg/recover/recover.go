@@ -157,7 +157,7 @@ func limitsOf(o Options) limits {
 
 // since records when this process first saw each condition in a recovery, or zero if it hasn't yet.
 type since struct {
-	began, waiting, stopped, clientsHeld, closed, etcdHeld, etcdClosed, started, quorum, asked, answered, done, wanted, incurable time.Time
+	began, waiting, stopped, clientsHeld, closed, etcdHeld, etcdClosed, turn, started, quorum, asked, answered, done, wanted, incurable time.Time
 }
 
 // passed records the time of its first call, and returns the time elapsed since then.

@@ -91,6 +91,9 @@ func (r *run) try(ctx context.Context, step protocolStep, s *State) (done bool, 
 		return true, nil
 	case stepStartEtcd:
 		r.step("starting etcd with the " + s.Plan.age() + " data")
+		if !r.hasTurn(ctx, s.Plan) {
+			return false, nil
+		}
 		if err := r.install(ctx); err != nil {
 			return false, err
 		}
