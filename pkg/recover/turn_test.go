@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -23,7 +24,7 @@ func TestEtcdsStartInTurn(t *testing.T) {
 		waited               time.Duration
 		want                 bool
 	}{
-		{name: "the first waits for nobody", member: "serving", want: true},
+		{name: "the first starts at once", member: "serving", want: true},
 		{name: "the one before it serves", member: "closed", want: true},
 		{name: "the one before it doesn't serve", member: "last"},
 		{name: "only one of two has had its time", member: "last", waited: turnTime},
@@ -39,5 +40,18 @@ func TestEtcdsStartInTurn(t *testing.T) {
 				t.Errorf("got %t, want %t", got, c.want)
 			}
 		})
+	}
+}
+
+func TestTheStartWaitsForItsTurn(t *testing.T) {
+	t.Parallel()
+	closed := []string{"http://127.0.0.1:1"}
+	plan := &Plan{Members: []restore.Target{{Name: "first", PeerURLs: closed}, {Name: "second", PeerURLs: closed}}}
+	second := &Node{nodecheck.Node{Member: "second", Kubernetes: t.TempDir(), DataDir: t.TempDir()}}
+	r := &run{Options: Options{Notice: func(command.Text) {}}, Node: second, journal: &Journal{}}
+	r.since.turn = time.Now().Add(time.Hour) // its time never ends
+	state := State{Plan: plan, Phase: Stopped}
+	if done, err := r.try(t.Context(), stepStartEtcd, &state); done || err != nil || state.Phase != Stopped {
+		t.Errorf("it went on: done %t, phase %v, error %v", done, state.Phase, err)
 	}
 }
