@@ -51,6 +51,9 @@ func (m *Member) Stop() {
 	go func() { server.Close(); close(closed) }()
 	select {
 	case <-closed:
+		if err := awaitLog(m.config); err != nil {
+			m.t.Errorf("etcdtest: stop member %s: %v", m.Name, err)
+		}
 	case <-time.After(startWait): // Close may block for ever if the member was never ready
 	}
 }

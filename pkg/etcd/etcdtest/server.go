@@ -50,6 +50,9 @@ func Embed(config *embed.Config) (*embed.Etcd, error) {
 	if flag.Lookup("test.short") != nil && flag.Parsed() && testing.Short() {
 		return nil, errors.New("no etcd starts with -short: call needs.Etcd first")
 	}
+	if err := awaitLog(config); err != nil {
+		return nil, err
+	}
 	return embed.StartEtcd(config)
 }
 
