@@ -75,6 +75,8 @@ type Advice struct {
 	// RTT is the longest round trip between two voters, and Fsync the slowest p99 of a voter.
 	RTT   Fact[time.Duration] `json:"rtt"`
 	Fsync Fact[time.Duration] `json:"fsync"`
+	// Measured are the round trips that the advice rests on.
+	Measured []Distance `json:"-"`
 	// RTTIsLimit means that RTT is only an upper limit.
 	RTTIsLimit bool `json:"rttIsLimit,omitempty"`
 	// Undecided means that better measurements of the round trips may change the timeouts.
@@ -137,7 +139,7 @@ func advise(f Facts, o Options, n network) Advice {
 	a := adviser{facts: f, options: o, network: n}
 	a.RTTIsLimit, a.Undecided = n.limited, len(n.unknown) > 0 || n.longest.Value == nil
 	a.fsync, a.fsyncUnknown = slowestFsync(f)
-	a.RTT, a.Fsync = a.network.longest, a.fsync
+	a.RTT, a.Measured, a.Fsync = n.longest, n.measured, a.fsync
 	a.judgeTiming()
 	for _, r := range rules(a.minor()) {
 		if a.allHave(r) {

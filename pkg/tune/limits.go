@@ -67,7 +67,6 @@ func lowestLimit(p pair, all []RTT) (lowest RTT, ok bool) {
 			lowest, ok = r, true
 		}
 	}
-	lowest.From, lowest.To = p.a, p.b
 	return lowest, ok
 }
 

@@ -27,9 +27,16 @@ func pairOf(a, b string) pair {
 
 func (p pair) String() string { return p.a + " to " + p.b }
 
+// Distance is the round trip between two voters, by the best method that worked.
+type Distance struct {
+	A, B string
+	RTT  time.Duration
+}
+
 // network has the best known round trip between each pair of voters.
 type network struct {
 	pairs    map[pair]Fact[time.Duration]
+	measured []Distance
 	longest  Fact[time.Duration]
 	farthest string   // the pair with the longest round trip
 	unknown  []string // pairs that could not be measured, and why
@@ -79,6 +86,9 @@ func (n *network) add(p pair, all []RTT) {
 	} else if n.longest.Value == nil || *rtt.Value > *n.longest.Value {
 		n.longest, n.farthest = rtt, p.String()
 	}
+	if rtt.Value != nil {
+		n.measured = append(n.measured, Distance{p.a, p.b, *rtt.Value})
+	}
 	n.pairs[p] = rtt
 }
 
@@ -114,34 +124,6 @@ func (n *network) choose(p pair, found map[Method]time.Duration) Fact[time.Durat
 		}
 	}
 	return Fact[time.Duration]{}
-}
-
-// Best returns, for each pair of members, the measurements of the best method that worked, in both
-// directions if available. If none worked, it returns the lowest upper limit, or else the first one, which says why.
-func Best(all []RTT) []RTT {
-	best := map[pair]Method{}
-	for _, method := range methods {
-		for _, r := range all {
-			p := pairOf(r.From, r.To)
-			if _, found := best[p]; !found && r.Method == method && r.unfit() == "" {
-				best[p] = method
-			}
-		}
-	}
-	var kept []RTT
-	seen := map[pair]bool{}
-	for _, r := range all {
-		p := pairOf(r.From, r.To)
-		method, found := best[p]
-		if limit, ok := lowestLimit(p, all); ok && !found {
-			r = limit
-		}
-		if found && r.Method == method && r.P50.Value != nil || !found && !seen[p] {
-			kept = append(kept, r)
-		}
-		seen[p] = true
-	}
-	return kept
 }
 
 // between returns the round trip between two voters.

@@ -92,3 +92,24 @@ func TestPlanShowsEachDifferentEdit(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRoundTripCountsOnlyWhatTheAdviceUses(t *testing.T) {
+	const ofTwo = ", the longest of 2 measured pairs"
+	for name, test := range map[string]struct {
+		spoil func(*tune.Facts)
+		want  string
+	}{
+		"few samples":      {func(f *tune.Facts) { f.RTTs[1].Method, f.RTTs[1].Samples = tune.MethodConnect, 3 }, "130ms between node1 and node2" + ofTwo},
+		"varying samples":  {func(f *tune.Facts) { f.RTTs[1].Unreliable = true }, "130ms between node1 and node2" + ofTwo},
+		"etcd's average":   {func(f *tune.Facts) { f.RTTs[0].Method = tune.MethodMetric }, "130ms between node0 and node2" + ofTwo},
+		"a remote learner": {func(f *tune.Facts) { f.Members[2].Learner = true }, "1ms between node0 and node1"},
+	} {
+		f := steadyReport(130 * time.Millisecond).Facts
+		test.spoil(f)
+		r := newTuneReport(*f)
+		r.Facts = f
+		if got := roundTripText(r); got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}

@@ -109,16 +109,11 @@ func roundTripText(r tuneReport) string {
 	if r.RTTIsLimit {
 		return "less than " + text
 	}
-	measured := slices.DeleteFunc(slices.Clone(tune.Best(r.Facts.RTTs)), func(rtt tune.RTT) bool { return rtt.P50.Value == nil || rtt.AtMost > 0 })
-	pairs := slowerDirections(measured)
-	if at := slices.IndexFunc(pairs, func(rtt tune.RTT) bool { return sameTime(rtt.P50, r.RTT) }); at >= 0 {
-		text += " between " + pairs[at].From + " and " + pairs[at].To
+	if at := slices.IndexFunc(r.Measured, func(d tune.Distance) bool { return d.RTT == *r.RTT.Value }); at >= 0 {
+		text += " between " + r.Measured[at].A + " and " + r.Measured[at].B
 	}
-	if len(pairs) > 1 {
-		text += fmt.Sprintf(", the longest of %d measured pairs", len(pairs))
-	}
-	if slices.ContainsFunc(pairs, func(rtt tune.RTT) bool { return rtt.Unreliable }) {
-		text += "; not reliable, see -o wide"
+	if len(r.Measured) > 1 {
+		text += fmt.Sprintf(", the longest of %d measured pairs", len(r.Measured))
 	}
 	return text
 }
@@ -242,19 +237,6 @@ func viewRoundTrips(s *render.Screen, shown []tune.RTT) {
 		s.Gap()
 		s.Table(pairs)
 	}
-}
-
-func slowerDirections(all []tune.RTT) (kept []tune.RTT) {
-	for _, r := range all {
-		back := slices.IndexFunc(kept, func(k tune.RTT) bool { return k.From == r.To && k.To == r.From })
-		if back < 0 {
-			kept = append(kept, r)
-		} else if *r.P50.Value > *kept[back].P50.Value { // Best returns two directions only if both are known
-			r.From, r.To = r.To, r.From // so that a pair keeps its place from run to run
-			kept[back] = r
-		}
-	}
-	return kept
 }
 
 func viewDisks(s *render.Screen, members []tune.Member) {
