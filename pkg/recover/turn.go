@@ -24,6 +24,8 @@ func (r *run) hasTurn(ctx context.Context, plan *Plan) bool {
 	if !r.Runner().Pod(node.Etcd) || passed(&r.since.turn) >= time.Duration(place)*turnTime {
 		return true
 	}
+	ctx, cancel := context.WithTimeout(ctx, turnTime) // a longer --timeout must not lengthen the outage
+	defer cancel()
 	peer := order[place-1].PeerURLs[0]
 	return askPeers(ctx, r.Runner(), peer)[peer].Cluster != ""
 }

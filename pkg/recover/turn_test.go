@@ -1,12 +1,15 @@
 package recover
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -40,6 +43,21 @@ func TestEtcdsStartInTurn(t *testing.T) {
 				t.Errorf("got %t, want %t", got, c.want)
 			}
 		})
+	}
+}
+
+func TestALongTimeoutDoesNotLengthenATurn(t *testing.T) {
+	t.Parallel()
+	silent := []string{"http://" + etcdtest.Blackhole(t)}
+	plan := &Plan{Members: []restore.Target{{Name: "first", PeerURLs: silent}, {Name: "second", PeerURLs: silent}}}
+	r := &run{Node: &Node{nodecheck.Node{Member: "second", Kubernetes: t.TempDir()}}}
+	ctx, cancel := context.WithTimeout(deadline.With(t.Context(), time.Hour), time.Minute)
+	defer cancel()
+	for !r.hasTurn(ctx, plan) && ctx.Err() == nil {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if ctx.Err() != nil {
+		t.Error("it waited a minute for a silent peer")
 	}
 }
 
