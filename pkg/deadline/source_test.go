@@ -33,6 +33,7 @@ var exceptions = map[string]string{
 	"pkg/etcd/link.go: NewTimer(time.Second)":                    "it waits for our own goroutine, on a connection that has ended",
 	"pkg/etcd/skipping.go: limit = 3 * time.Second":              "it must end before etcd gives up on a write, whatever --timeout is",
 	"pkg/etcd/keys_etcdctl_watch.go: AfterFunc(5 * time.Second)": "it closes a connection",
+	"pkg/recover/turn.go: WithTimeout(turnTime)":                 "nothing fails at its end: the etcd starts anyway",
 	"pkg/relay/compress.go: NewTimer(flushDelay)":                "it collects small writes",
 	"pkg/relay/stream.go: SetDeadline(time.Second)":              "it closes a connection",
 	"pkg/restore/salvage.go: Timeout = 200 * time.Millisecond":   "a lock on this machine",
