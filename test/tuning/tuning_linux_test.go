@@ -51,7 +51,7 @@ func (w *world) suggest(terminal bool, wanted, unwanted string) {
 func TestNearMembersWithAnOutage(t *testing.T) {
 	t.Parallel()
 	w := start(t, filepath.Dir(controlplane.EtcdPrograms(t).Server), time.Millisecond)
-	w.suggest(true, keeps+".*at most", wantsPods)
+	w.suggest(true, "own probes.*at most.*"+keeps, wantsPods) // at a terminal, the result stays near the end
 
 	must(t, w.members[2].Process.Signal(syscall.SIGSTOP))
 	time.Sleep(20 * time.Second)
