@@ -10,6 +10,9 @@ import (
 	"testing"
 )
 
+// generated are the references that are written from the source.
+var generated = []string{"checks.md", "commands.md"}
+
 // otherWords maps the words that docs/terms.md has replaced to its own.
 var otherWords = map[string]string{
 	`bases?`:          "full backup",
