@@ -87,10 +87,12 @@ func tokenEnd(env map[string]string) time.Time {
 // loginWarnings returns what will stop agents that have these variables, now or later.
 func loginWarnings(scheme string, env map[string]string, now time.Time) (warnings []warning.Warning) {
 	for _, name := range dangling(scheme, env) {
-		warnings = append(warnings, warning.Advisory("the Secret has %s, but the agents' pods have no such file or profile unless their image does: remove it", name))
+		warnings = append(warnings, warning.Advisory(warning.State,
+			"the Secret has %s, but the agents' pods have no such file or profile unless their image does: remove it", name))
 	}
 	if end := tokenEnd(env); scheme == "azblob" && !end.IsZero() && end.Before(now.AddDate(10, 0, 0)) {
-		warnings = append(warnings, warning.Advisory("the SAS token expires on %s, and the backup stops then: replace it before", end.UTC().Format(time.DateOnly)))
+		warnings = append(warnings, warning.Advisory(warning.State, "the SAS token expires on %s, and the backup stops then: replace it before",
+			end.UTC().Format(time.DateOnly)))
 	}
 	return warnings
 }

@@ -45,5 +45,6 @@ func IsService(ctx context.Context, client coreclient.ServicesGetter, host, name
 
 // ServiceUnknown returns the warning for a store that may be a Service. The agents then don't use the cluster's DNS.
 func ServiceUnknown(cause error) warning.Warning {
-	return warning.Advisory("if the store is a Service of this cluster, write its host as NAME.NAMESPACE.svc in the location; that can't be checked: %s", cause)
+	return warning.Advisory(warning.Cost,
+		"if the store is a Service of this cluster, write its host as NAME.NAMESPACE.svc in the location; that can't be checked: %s", cause)
 }

@@ -93,7 +93,7 @@ func (in *Installer) placeFolder(ctx context.Context, p *Plan, result *Result) e
 		return nil
 	}
 	p.request.Options.Node, p.Nodes, p.LeftOut = p.FolderNode, []string{p.FolderNode}, nil
-	result.Warnings = append(result.Warnings, warning.Advisory("%s is not shared between the control plane nodes, so only %s has an agent: "+
+	result.Warnings = append(result.Warnings, warning.Advisory(warning.Cost, "%s is not shared between the control plane nodes, so only %s has an agent: "+
 		"the backup stops when that node does", folder, p.FolderNode))
 	return nil
 }

@@ -128,17 +128,18 @@ func (in *Installer) WaitingChanges(ctx context.Context, installed Installed) (w
 	}
 	pods, err := in.podsOf(ctx, installed.DaemonSet)
 	if err != nil {
-		return []warning.Warning{warning.Advisory("it is not known whether the agents have changes that wait for the store, which may be lost when they end: %s",
+		return []warning.Warning{warning.Advisory(warning.Cost,
+			"it is not known whether the agents have changes that wait for the store, which may be lost when they end: %s",
 			err.Error())}
 	}
 	for _, a := range Ask(ctx, in.Dial, pods, deadline.Scale(ctx, askLimit)) {
 		if r := a.Report; r != nil && r.Waiting > 0 && r.Problem != "" {
-			warnings = append(warnings, warning.Advisory("the agent on %s has changes that wait for the store. They are lost when it ends, "+
+			warnings = append(warnings, warning.Advisory(warning.Cost, "the agent on %s has changes that wait for the store. They are lost when it ends, "+
 				"unless a new agent on that node can upload them: if you can, let it upload them first", a.Node))
 		}
 		if a.Silent != "" {
 			warnings = append(warnings, warning.Advisory(
-				"it is not known whether the agent on %s has changes that wait for the store, which may be lost when it ends: %s", a.Node, a.Silent))
+				warning.Cost, "it is not known whether the agent on %s has changes that wait for the store, which may be lost when it ends: %s", a.Node, a.Silent))
 		}
 	}
 	return warnings

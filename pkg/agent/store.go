@@ -71,7 +71,7 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 	}
 	profile, location := StoreProfile(r.Location)
 	if profile != "" && s.Credentials == nil {
-		s.Warnings = append(s.Warnings, warning.Advisory("the agents don't get the keys of the profile %s, because they have another login", profile))
+		s.Warnings = append(s.Warnings, warning.Advisory(warning.Cost, "the agents don't get the keys of the profile %s, because they have another login", profile))
 	}
 	s.Location = location.With(login.Env)
 	host := StoreHost(location, login.Env)
@@ -97,11 +97,12 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 	err = bucket.Try(trust.Watch(ctx))
 	s.CA = string(trust.Missing())
 	if try, ok := errors.AsType[*store.TryError](err); ok && try.Step == "delete" && r.NeverDeletes {
-		s.Warnings, err = append(s.Warnings, warning.Advisory("a test object stays in the store: %s", err.Error())), nil
+		s.Warnings, err = append(s.Warnings, warning.Advisory(warning.Leftover, "a test object stays in the store: %s", err.Error())), nil
 	}
 	if err == nil && !r.NeverDeletes && bucket.KeepsDeleted(ctx) {
-		s.Warnings = append(s.Warnings, warning.Advisory("the bucket keeps versions, so deleting old backups frees no space unless a lifecycle rule expires old "+
-			"versions"))
+		s.Warnings = append(s.Warnings, warning.Advisory(warning.State,
+			"the bucket keeps versions, so deleting old backups frees no space unless a lifecycle rule expires old "+
+				"versions"))
 	}
 	if err == nil {
 		s.Bucket = bucket
@@ -160,7 +161,8 @@ func (s *Store) trustUntried(trust *Trust) {
 	named, leftOut := trust.Named()
 	if s.CA = string(named); leftOut && s.Location.Endpoint() != "" {
 		s.Warnings = append(s.Warnings,
-			warning.Advisory("the agents don't get your bundle of CAs, because it has public ones too; if the store has a private CA, pass it with --store-ca"))
+			warning.Advisory(warning.Cost,
+				"the agents don't get your bundle of CAs, because it has public ones too; if the store has a private CA, pass it with --store-ca"))
 	}
 }
 
@@ -196,9 +198,9 @@ const InClusterWarning = "the store runs in this cluster, so it may be down or l
 func hostWarnings(host string, inCluster bool) []warning.Warning {
 	switch ip := net.ParseIP(host); {
 	case inCluster:
-		return []warning.Warning{warning.Advisory(InClusterWarning)}
+		return []warning.Warning{warning.Advisory(warning.Cost, InClusterWarning)}
 	case host == "localhost" || ip != nil && ip.IsLoopback():
-		return []warning.Warning{warning.Advisory("for each agent, %s is its own node, and not this machine", host)}
+		return []warning.Warning{warning.Advisory(warning.Cost, "for each agent, %s is its own node, and not this machine", host)}
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func (a *attempt) stream(ctx context.Context, to func(context.Context) io.Writer
 	meter := &meter{attempt: a, w: &throttled{ctx, to(ctx), limiter(a.options.Rate)}, began: time.Now()}
 	meter.received.Store(meter.began.UnixNano())
 	for _, w := range doubts {
-		meter.report(Event{Note: warning.AdvisoryLine("%s", w)})
+		meter.report(Event{Note: warning.AdvisoryLine(warning.Relayed, "%s", w)})
 	}
 	guard := a.newGuard(ctx, meter)
 	if guard.note != "" {
@@ -95,7 +95,8 @@ func (a *attempt) formerMembers(ctx context.Context, stored []etcd.Member) (warn
 	}
 	for _, m := range stored {
 		if !slices.ContainsFunc(live, func(l etcd.Member) bool { return l.ID == m.ID }) {
-			warnings = append(warnings, warning.Advisory("the snapshot still lists the former member %s (%s); leave it out with restore --live or recover --lost",
+			warnings = append(warnings, warning.Advisory(warning.State,
+				"the snapshot still lists the former member %s (%s); leave it out with restore --live or recover --lost",
 				m.Name, m.ID))
 		}
 	}
@@ -166,7 +167,7 @@ func (m *meter) silence() time.Duration {
 // expiring returns a warning for each certificate of the connection that expires soon.
 func (a *attempt) expiring() (warnings []warning.Warning) {
 	for _, text := range etcd.Expiring(a.candidate.Name, a.candidate.Client.Certificates(), time.Now()) {
-		warnings = append(warnings, warning.Advisory("%s", text))
+		warnings = append(warnings, warning.Advisory(warning.State, "%s", text))
 	}
 	return warnings
 }

@@ -140,7 +140,8 @@ func (b *base) commit(ctx context.Context, m store.Mark, info store.Info, c *sna
 	}
 	if timeline != b.timeline {
 		if err := b.options.Archive.DiscardBase(ctx, b.timeline, m); err != nil {
-			b.options.OnNotice(Notice{Time: b.options.Now(), Warning: warning.Advisory("a second copy of the base stays in timeline %s: %v", b.timeline, err)})
+			b.options.OnNotice(Notice{Time: b.options.Now(), Warning: warning.Advisory(warning.Leftover, "a second copy of the base stays in timeline %s: %v",
+				b.timeline, err)})
 		}
 	}
 	return &BaseNotice{Mark: m, Info: info, Timeline: timeline}, nil

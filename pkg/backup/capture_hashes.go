@@ -159,7 +159,7 @@ func (w *compactions) judge(ctx context.Context, found []segment.Hash) {
 		}
 		at := span{hash.CompactRevision, hash.Revision}
 		if other, there := first[at]; there && other.Hash != hash.Hash {
-			w.options.OnEvent(CaptureEvent{Warning: warning.Advisory("CRITICAL: %v at revision %d: member %s has the hash %d, member %s %d",
+			w.options.OnEvent(CaptureEvent{Warning: warning.Advisory(warning.Endless, "CRITICAL: %v at revision %d: member %s has the hash %d, member %s %d",
 				ErrDisagree, hash.Revision, other.Member, other.Hash, hash.Member, hash.Hash), Disagree: true})
 			return
 		}

@@ -181,7 +181,7 @@ func (s *session) lookAround(ctx context.Context) error {
 func (s *session) setCompany(all []*store.Contents) {
 	c := s.companyIn(all)
 	if c.other != "" && c.other != s.knownCompany().other {
-		s.notify(Notice{Warning: warning.Advisory("%s; stop the copy's backup, or give it an archive of its own", c.other)})
+		s.notify(Notice{Warning: warning.Advisory(warning.State, "%s; stop the copy's backup, or give it an archive of its own", c.other)})
 	}
 	s.company.Store(&c)
 }

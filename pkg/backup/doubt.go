@@ -69,7 +69,8 @@ func (a *attempt) doubts(ctx context.Context) []warning.Warning {
 	}
 	switch {
 	case a.doubt != nil:
-		doubts = append(doubts, warning.Advisory("%s: %v, so this snapshot replaces and deletes nothing; if the members are only slow, raise --timeout",
+		doubts = append(doubts, warning.Advisory(warning.Detour,
+			"%s: %v, so this snapshot replaces and deletes nothing; if the members are only slow, raise --timeout",
 			name, a.doubt))
 	case a.unknown != nil:
 		a.options.OnEvent(Event{Source: name, Note: "note: the data of " + name + " was not compared with the others': " + etcd.Shorten(a.unknown)})
@@ -127,9 +128,9 @@ func (a *attempt) catchUp(ctx context.Context) error {
 func (c candidate) leaderlessWarnings() []warning.Warning {
 	return []warning.Warning{
 		warning.Shortfall("%s knows no leader: this is the state that it had applied by itself, up to revision %d", c.Name, c.status.Revision),
-		warning.Advisory("all of it was committed by a quorum once, though perhaps never acknowledged to the client that wrote it"),
-		warning.Advisory("later writes that the other members acknowledged may be missing, and this member can't detect that: " +
-			"before you restore it, see if another member, or its data directory, has a higher revision; if the others still have a quorum, " +
+		warning.Advisory(warning.Verdict, "all of it was committed by a quorum once, though perhaps never acknowledged to the client that wrote it"),
+		warning.Advisory(warning.Verdict, "later writes that the other members acknowledged may be missing, and this member can't detect that: "+
+			"before you restore it, see if another member, or its data directory, has a higher revision; if the others still have a quorum, "+
 			"this snapshot is out of date"),
 	}
 }

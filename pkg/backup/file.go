@@ -220,7 +220,7 @@ func run(ctx context.Context, sources []etcd.Source, options Options, try func(c
 		if err == nil {
 			report.Tries = tries
 			for _, f := range failures {
-				report.Warnings = append(report.Warnings, warning.Advisory("%s gave no snapshot: %s", f.Member, etcd.Shorten(f.Err)))
+				report.Warnings = append(report.Warnings, warning.Advisory(warning.Detour, "%s gave no snapshot: %s", f.Member, etcd.Shorten(f.Err)))
 			}
 			return report, nil
 		}

@@ -68,7 +68,7 @@ func Follow(ctx context.Context, options ArchiveOptions) error {
 			return err
 		}
 		s.reason, s.restarts = err, s.restarts+1
-		s.options.OnNotice(Notice{Time: s.options.Now(), Warning: warning.Advisory("%s", err.Error())})
+		s.options.OnNotice(Notice{Time: s.options.Now(), Warning: warning.Advisory(warning.Endless, "%s", err.Error())})
 	}
 }
 
@@ -184,7 +184,8 @@ func (s *session) settle(ctx context.Context, c *snapshot.Base) (store.TimelineI
 // follow captures changes until the capture fails or ctx ends, and uploads the rest.
 func (s *session) follow(ctx context.Context) error {
 	if last := s.tip.point.Time; store.Ahead(last, s.options.Now()) {
-		s.notify(Notice{Warning: warning.Advisory("the newest time in the archive, %s, is in the future: this machine's clock is wrong, or the last writer's was",
+		s.notify(Notice{Warning: warning.Advisory(warning.State,
+			"the newest time in the archive, %s, is in the future: this machine's clock is wrong, or the last writer's was",
 			last.UTC().Format(time.RFC3339))})
 	}
 	s.notify(Notice{Start: &StartNotice{Timeline: s.timeline, Revision: s.tip.stored.Revision, Until: s.tip.stored.Time, LastBase: s.tip.lastBase}})
@@ -324,7 +325,7 @@ func (s *session) bases(ctx context.Context) error {
 func (s *session) afterBase(ctx context.Context, notice *BaseNotice) {
 	unknown := s.lookAround(ctx)
 	if unknown != nil && ctx.Err() == nil {
-		s.notify(Notice{Warning: warning.Advisory("look for other writers: %s", unknown.Error())})
+		s.notify(Notice{Warning: warning.Advisory(warning.Endless, "look for other writers: %s", unknown.Error())})
 	}
 	s.notify(Notice{Base: notice, KeepAll: notice.Doubtful || s.knownCompany().keepAll || unknown != nil})
 	if s.options.AfterBase != nil {
@@ -376,7 +377,7 @@ func (s *session) holdOff() time.Duration {
 		return 0
 	}
 	hold := min(time.Minute<<min(recent-1, 2), s.options.Every)
-	s.notify(Notice{Warning: warning.Advisory("%d bases of the last hour did not finish: the next one is taken in %s", recent, hold)})
+	s.notify(Notice{Warning: warning.Advisory(warning.Endless, "%d bases of the last hour did not finish: the next one is taken in %s", recent, hold)})
 	return hold
 }
 

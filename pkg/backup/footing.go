@@ -38,7 +38,7 @@ func (s *session) lostFooting(ctx context.Context) bool {
 		return false
 	}
 	s.footing = nil
-	gone := warning.Advisory("the last full backup is gone from the archive, so a new one is taken; find out what has deleted it")
+	gone := warning.Advisory(warning.Endless, "the last full backup is gone from the archive, so a new one is taken; find out what has deleted it")
 	s.notify(Notice{BaseGone: true, Warning: gone})
 	return true
 }

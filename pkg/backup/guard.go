@@ -85,7 +85,7 @@ func (g *guard) warnUnwatched(ctx context.Context, err error) {
 		return
 	}
 	g.warned = true
-	g.meter.report(Event{Note: warning.AdvisoryLine("the size of %s's database is unknown (%v): until it is known again, "+
+	g.meter.report(Event{Note: warning.AdvisoryLine(warning.Detour, "the size of %s's database is unknown (%v): until it is known again, "+
 		"the backup can't stop before the quota is reached",
 		g.attempt.candidate.Name, err)})
 }

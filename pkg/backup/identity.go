@@ -169,7 +169,7 @@ func identify(ctx context.Context, o ArchiveOptions) (identity, error) {
 		}
 		id.Members = members
 		if isMain && id.system.denied && o.OnNotice != nil && o.Now != nil {
-			o.OnNotice(Notice{Time: o.Now(), Warning: warning.Advisory("the namespace kube-system may not be read in etcd, " +
+			o.OnNotice(Notice{Time: o.Now(), Warning: warning.Advisory(warning.State, "the namespace kube-system may not be read in etcd, "+
 				"so a new cluster at the same addresses is not noticed")})
 		}
 		switch {

@@ -29,6 +29,6 @@ func (u *uploader) tryIndex(ctx context.Context, put func(context.Context) error
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deadline.Scale(ctx, callTimeout))
 	defer cancel()
 	if err := put(ctx); err != nil {
-		u.notify(Notice{Warning: warning.Advisory("an index was not stored, so history is slower for that time; no change is lost: %s", err.Error())})
+		u.notify(Notice{Warning: warning.Advisory(warning.Detour, "an index was not stored, so history is slower for that time; no change is lost: %s", err.Error())})
 	}
 }

@@ -74,7 +74,7 @@ func inheritedNotice(file *waitingFile, stillWaiting int) Notice {
 // uploadWaiting is UploadWaiting for a session that goes on whatever the result is.
 func (s *session) uploadWaiting(ctx context.Context) {
 	if err := UploadWaiting(ctx, s.options); err != nil && ctx.Err() == nil {
-		s.warn(warning.Advisory("%v; they stay for the next try", err))
+		s.warn(warning.Advisory(warning.Endless, "%v; they stay for the next try", err))
 	}
 }
 

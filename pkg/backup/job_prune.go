@@ -79,7 +79,7 @@ func TakeBaseAndPrune(ctx context.Context, options ArchiveOptions, rules store.K
 			p.skip(mayLackData)
 		case keepAll: // the rules themselves say so
 			p.Warnings = append(p.Warnings,
-				warning.Advisory("the --keep rules were not applied, because this cluster was restored in the last hour, or may be a restored copy"))
+				warning.Advisory(warning.Postponed, "the --keep rules were not applied, because this cluster was restored in the last hour, or may be a restored copy"))
 		default:
 			p.Err = new(store.RepeatedPruner).Prune(ctx, options.Archive.Own(), rules, options.Now(), p.addTimeline)
 		}

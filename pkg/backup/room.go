@@ -16,7 +16,7 @@ func (s *session) takeBase(ctx context.Context) (*BaseNotice, error) {
 	if !store.IsFull(err) || s.options.AfterBase == nil || !s.mayMakeRoom(ctx) {
 		return notice, err
 	}
-	s.notify(Notice{Warning: warning.Advisory("there is no room for a full backup, so the old ones that no rule keeps are deleted first")})
+	s.notify(Notice{Warning: warning.Advisory(warning.Detour, "there is no room for a full backup, so the old ones that no rule keeps are deleted first")})
 	if failed := s.options.AfterBase(ctx); failed != nil {
 		return nil, errors.Join(err, failed)
 	}

@@ -59,7 +59,7 @@ func (s *spool) almostFull() bool {
 // notKept warns, once, that a file will end with this process.
 func (s *spool) notKept(err error) {
 	s.warned.Do(func() {
-		s.warn(warning.Advisory("changes that wait for the store may not outlive this writer: %v", err))
+		s.warn(warning.Advisory(warning.Detour, "changes that wait for the store may not outlive this writer: %v", err))
 	})
 }
 

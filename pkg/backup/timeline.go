@@ -29,7 +29,7 @@ func (s *session) locate(ctx context.Context) error {
 		s.parent = tip
 	}
 	for _, err := range tip.unusable {
-		s.notify(Notice{Warning: warning.Advisory("%s", err.Error())})
+		s.notify(Notice{Warning: warning.Advisory(warning.Endless, "%s", err.Error())})
 	}
 	for _, t := range tip.lost {
 		s.repair(ctx, t)
@@ -141,9 +141,9 @@ func (s *session) newTimeline(ctx context.Context, reason store.Reason, detail s
 func (s *session) repair(ctx context.Context, t store.Timeline) {
 	switch repaired, err := s.options.Archive.RepairTimeline(ctx, t); {
 	case err != nil:
-		s.notify(Notice{Warning: warning.Advisory("timeline.json of timeline %s was not checked or repaired: %v", t.ID, err)})
+		s.notify(Notice{Warning: warning.Advisory(warning.Detour, "timeline.json of timeline %s was not checked or repaired: %v", t.ID, err)})
 	case repaired:
-		s.notify(Notice{Warning: warning.Advisory("timeline.json of timeline %s was missing or unreadable, and was written again; "+
+		s.notify(Notice{Warning: warning.Advisory(warning.State, "timeline.json of timeline %s was missing or unreadable, and was written again; "+
 			"check that no lifecycle rule of the bucket deletes or moves old objects", t.ID)})
 	}
 }

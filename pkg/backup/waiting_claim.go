@@ -89,7 +89,7 @@ func (f *waitingFolder) open(warn func(warning.Warning)) (files []*waitingFile) 
 			continue
 		}
 		if !own {
-			warn(warning.Advisory("deleted %s: its changes are for another archive, and no writer has taken them for 30 days", file.path))
+			warn(warning.Advisory(warning.State, "deleted %s: its changes are for another archive, and no writer has taken them for 30 days", file.path))
 			file.Remove()
 			continue
 		}
@@ -98,7 +98,7 @@ func (f *waitingFolder) open(warn func(warning.Warning)) (files []*waitingFile) 
 		case errors.Is(err, segment.ErrVersion):
 			_ = file.file.Close() // it is for the newer build that wrote it
 		case err != nil:
-			warn(warning.Advisory("the changes that an earlier writer left in %s are lost, unless etcd still has them: %v", file.path, err))
+			warn(warning.Advisory(warning.State, "the changes that an earlier writer left in %s are lost, unless etcd still has them: %v", file.path, err))
 			file.Remove()
 		default:
 			files = append(files, file)
@@ -147,7 +147,7 @@ func hand(files []*waitingFile, c *store.Contents, warn func(warning.Warning), t
 		}
 	}
 	if first != nil {
-		warn(warning.Advisory("changes that an earlier writer left on this machine can't be used, and were deleted: %v", first))
+		warn(warning.Advisory(warning.State, "changes that an earlier writer left on this machine can't be used, and were deleted: %v", first))
 	}
 	return nil
 }

@@ -62,7 +62,8 @@ func newCompletionInstallCommand(s *cli.Session) *cobra.Command {
 				return err
 			}
 			if found, lookErr := exec.LookPath(completionName); lookErr != nil {
-				s.Warn(warning.Advisory("kubectl does not find it; add its folder to your PATH: %s", "export PATH="+command.Quote(filepath.Dir(path))+`:"$PATH"`))
+				s.Warn(warning.Advisory(warning.Next, "kubectl does not find it; add its folder to your PATH: %s",
+					"export PATH="+command.Quote(filepath.Dir(path))+`:"$PATH"`))
 			} else if !input.SameFile(found, path) {
 				s.Warn(warning.Shortfall("kubectl uses another file, which comes first on your PATH; delete it: %s", "rm "+command.Quote(found)))
 			}

@@ -181,7 +181,7 @@ func (c *Cluster) checkMember(ctx context.Context, i int, timeout time.Duration)
 		return verdict.Unknown != nil, cmp.Or(verdict.Agreement.Err(), verdict.Err())
 	}
 	if verdict.Agreement == etcd.Disputed && c.notice != nil && !c.saidDisputed.Swap(true) {
-		c.notice(warning.AdvisoryLine("the members have different data, and no majority agrees; this reads %s", c.Members[i].Name))
+		c.notice(warning.AdvisoryLine(warning.Detour, "the members have different data, and no majority agrees; this reads %s", c.Members[i].Name))
 	}
 	return false, nil
 }

@@ -50,7 +50,7 @@ func PlanDisarm(overview etcd.Overview, options DisarmOptions) DisarmPlan {
 	p.needsRoom = len(noSpace) > 0 && !options.Force
 	if refusal := quotaRefusal(overview); refusal != nil && len(noSpace) > 0 {
 		if options.Force {
-			p.Warnings = append(p.Warnings, warning.Advisory("%s: without room, etcd raises NOSPACE again with the next writes", refusal.Reason))
+			p.Warnings = append(p.Warnings, warning.Advisory(warning.Cost, "%s: without room, etcd raises NOSPACE again with the next writes", refusal.Reason))
 		} else {
 			p.Before = []command.Text{command.Textf("%s", roomCommand(overview))}
 			p.Refusals = append(p.Refusals, *refusal)
@@ -60,13 +60,14 @@ func PlanDisarm(overview etcd.Overview, options DisarmOptions) DisarmPlan {
 	case len(corrupt) == 0:
 	case options.Corrupt:
 		p.Alarms = append(p.Alarms, corrupt...)
-		p.Warnings = append(p.Warnings, warning.Advisory("if the members still differ after CORRUPT is disarmed, etcd's answers depend on which member is asked"))
+		p.Warnings = append(p.Warnings, warning.Advisory(warning.Cost,
+			"if the members still differ after CORRUPT is disarmed, etcd's answers depend on which member is asked"))
 	case len(noSpace) == 0:
 		p.Kept = corrupt
 		p.Refusals = append(p.Refusals, keepCorrupt())
 	default:
 		p.Kept = corrupt
-		p.Warnings = append(p.Warnings, warning.Advisory("the alarm CORRUPT stays: %s", keepCorrupt().Reason))
+		p.Warnings = append(p.Warnings, warning.Advisory(warning.Cost, "the alarm CORRUPT stays: %s", keepCorrupt().Reason))
 		if options.ThroughEtcdctl {
 			p.Refusals = append(p.Refusals, Refusal{
 				Reason:  "the etcdctl in the pods would disarm CORRUPT too",

@@ -56,7 +56,7 @@ func PlanCompact(facts CompactFacts, revision int64, physical bool) CompactPlan 
 	full := isFull(facts.Overview)
 	if full {
 		p.Physical = true // a defragmentation follows
-		p.Warnings = append(p.Warnings, warning.Advisory("etcd stays read-only; this deletes all history, frees its space and disarms the alarm: %s",
+		p.Warnings = append(p.Warnings, warning.Advisory(warning.Cost, "etcd stays read-only; this deletes all history, frees its space and disarms the alarm: %s",
 			makeRoomCommand))
 	}
 	if p.Idle = revision <= facts.Compacted; p.Idle {
@@ -75,10 +75,10 @@ func PlanCompact(facts CompactFacts, revision int64, physical bool) CompactPlan 
 		refuse(seeCorrupt, "the alarm CORRUPT is active: the history may be needed to find the damaged member")
 	}
 	if facts.Kubernetes && !full { // API servers don't compact a full etcd: they write first
-		p.Warnings = append(p.Warnings, warning.Advisory("the API servers compact every 5 minutes, unless --etcd-compaction-interval is changed, "+
+		p.Warnings = append(p.Warnings, warning.Advisory(warning.Cost, "the API servers compact every 5 minutes, unless --etcd-compaction-interval is changed, "+
 			"so this is rarely needed"))
 		if facts.Moment == nil {
-			p.Warnings = append(p.Warnings, warning.Advisory("lists and watches that started before that revision fail with 410 Gone, and start again"))
+			p.Warnings = append(p.Warnings, warning.Advisory(warning.Cost, "lists and watches that started before that revision fail with 410 Gone, and start again"))
 		}
 	}
 	return p

@@ -36,7 +36,8 @@ func hold(ctx context.Context, l *lock.Lock, members Members, check func(etcd.Ov
 func CheckLock(ctx context.Context, members Members, timeout time.Duration) (refusals []Refusal, warnings []warning.Warning) {
 	holder, err := lock.Look(ctx, members, timeout)
 	if err != nil {
-		warnings = append(warnings, warning.Advisory("it is not known whether another command is at work, so the run may refuse: %s", etcd.Shorten(err)))
+		warnings = append(warnings, warning.Advisory(warning.Cost, "it is not known whether another command is at work, so the run may refuse: %s",
+			etcd.Shorten(err)))
 	}
 	if holder.Work != 0 && holder.Work != lock.Change {
 		refusals = append(refusals, Refusal{fmt.Sprintf("%s (if it was killed, the lock ends in %s)", holder.Work, holder.Left), awaitLock})

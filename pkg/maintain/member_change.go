@@ -99,10 +99,10 @@ func PlanChange(ctx context.Context, change Change, facts MemberFacts) (ChangePl
 	p.Misleading = misleading(ctx, facts, p.MemberPlan)
 	for _, node := range p.Misleading {
 		p.Warnings = append(p.Warnings,
-			warning.Advisory("etcd on %s runs as another cluster, which the new member would join: stop it before the new member starts", node))
+			warning.Advisory(warning.Cost, "etcd on %s runs as another cluster, which the new member would join: stop it before the new member starts", node))
 	}
 	for _, name := range facts.Strangers {
-		p.Warnings = append(p.Warnings, warning.Advisory("%s runs as another cluster, so its member counts as lost; stop that etcd yourself, "+
+		p.Warnings = append(p.Warnings, warning.Advisory(warning.Cost, "%s runs as another cluster, so its member counts as lost; stop that etcd yourself, "+
 			"because what is written there is lost to this cluster", name))
 	}
 	if !p.Empty() {
@@ -130,7 +130,7 @@ func (p *ChangePlan) warnOfAPIServers(facts MemberFacts) {
 		if ours {
 			text += "; it is the API server that you are talking to"
 		}
-		p.Warnings = append(p.Warnings, warning.Advisory("%s", text))
+		p.Warnings = append(p.Warnings, warning.Advisory(warning.Next, "%s", text))
 	}
 }
 

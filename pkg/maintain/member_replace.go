@@ -28,7 +28,7 @@ func (p *ChangePlan) planReplace(ctx context.Context, change Change, facts Membe
 	}
 	moves := !slices.Equal(p.New.PeerURLs, lost.Member.PeerURLs)
 	if moves && !change.OnlyRemove && len(change.New.PeerURLs) == 0 {
-		p.Warnings = append(p.Warnings, warning.Advisory("its manifest has another peer URL than the member list, so the new member gets %s; "+
+		p.Warnings = append(p.Warnings, warning.Advisory(warning.Cost, "its manifest has another peer URL than the member list, so the new member gets %s; "+
 			"etcd's certificates on its node must be for that address", strings.Join(p.New.PeerURLs, ",")))
 	}
 	if facts.FitsSSH && !moves && change.New.Name == "" {

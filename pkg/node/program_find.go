@@ -164,7 +164,7 @@ func (s search) find(ctx context.Context, n need) (*build, error) {
 	case b == nil:
 		return s.offerToBuild(ctx, missing)
 	case !s.sameVersion(b):
-		s.Notice(warning.AdvisoryLine("%s; the nodes get that file, because --program or KUBECTL_ETCD_PROGRAM names it", s.otherVersion(b)))
+		s.Notice(warning.AdvisoryLine(warning.Chosen, "%s; the nodes get that file, because --program or KUBECTL_ETCD_PROGRAM names it", s.otherVersion(b)))
 	case b.sha256 != s.own.sha256 && !namesOneSource(s.Version) && !namesOneSource(s.own.info.Main.Version):
 		s.Notice("note: the nodes get " + b.file + "; its version doesn't show whether it has the same source as this program")
 	}

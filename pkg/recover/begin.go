@@ -159,7 +159,7 @@ func (r *run) salvage(ctx context.Context, dir string, plan *Plan) error {
 		return err
 	}
 	for _, w := range saved.Warnings() {
-		r.say("%s", warning.AdvisoryLine("%s", w))
+		r.say("%s", warning.AdvisoryLine(warning.Relayed, "%s", w))
 	}
 	file, err := snapshot.Open(ctx, r.snapshotPath())
 	if err != nil {

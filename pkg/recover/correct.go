@@ -85,7 +85,7 @@ func (r *run) correct(ctx context.Context) (err error) {
 			return ctx.Err() // there may be old data that takes longer to read
 		}
 		if r.encryptsPods() {
-			r.say("%s", warning.AdvisoryLine("pods are encrypted, so one that has moved since the backup may run twice for a moment"))
+			r.say("%s", warning.AdvisoryLine(warning.Cost, "pods are encrypted, so one that has moved since the backup may run twice for a moment"))
 			return nil
 		}
 		r.say("pods with volumes may have moved since the backup; none starts until the kubelets have caught up")

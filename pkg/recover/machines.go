@@ -106,7 +106,7 @@ func (r *run) enrol(ctx context.Context, client *clientv3.Client) error {
 	}
 	kv, err := enrol(ctx, r.machineStore(newCluster{client}, 0), name, time.Now())
 	if errors.Is(err, ErrEncryptedNodes) {
-		r.say("%s", warning.AdvisoryLine("%s is no control plane node in the restored state, and %s; afterwards, restart its kubelet, and run: %s",
+		r.say("%s", warning.AdvisoryLine(warning.Next, "%s is no control plane node in the restored state, and %s; afterwards, restart its kubelet, and run: %s",
 			name, err, command.Join([]string{"kubectl", "label", "node", name, discover.RoleLabels()[0] + "="})))
 		return nil
 	}
@@ -120,7 +120,7 @@ func (r *run) enrol(ctx context.Context, client *clientv3.Client) error {
 	case !put.Succeeded:
 		return errors.New("the Node " + name + " was written meanwhile")
 	case kv.ModRevision == 0:
-		r.say("%s", warning.AdvisoryLine("no data has the Node %s, so it gets a new one, with the control plane's role and a new pod range; "+
+		r.say("%s", warning.AdvisoryLine(warning.Next, "no data has the Node %s, so it gets a new one, with the control plane's role and a new pod range; "+
 			"add your own labels again", name))
 	}
 	return nil

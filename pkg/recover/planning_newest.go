@@ -118,7 +118,7 @@ func (r *Request) findNewest(ctx context.Context, left survivingData) (archiveCo
 		return archiveComparison{}, err
 	}
 	for _, unused := range c.Unused {
-		r.Progress.Warn(warning.Advisory("as --overrule says, the recovery goes on although %v", unused))
+		r.Progress.Warn(warning.Advisory(warning.Chosen, "as --overrule says, the recovery goes on although %v", unused))
 	}
 	if c.Newer != nil {
 		r.Progress.Found(c.Known)

@@ -114,8 +114,9 @@ func questionOnNode(journal *Journal, o Options) question {
 // be read.
 func (p Progress) warnOnNode(revision int64, backup *Review) {
 	if revision < backup.Revision {
-		p.Warn(warning.Advisory("this node's data is older than the backup, or lost; switch off any control plane node that is not among the members below, " +
-			"or there will be two clusters"))
+		p.Warn(warning.Advisory(warning.Cost,
+			"this node's data is older than the backup, or lost; switch off any control plane node that is not among the members below, "+
+				"or there will be two clusters"))
 	}
 	if revision <= backup.Revision {
 		p.WarnOfMovedPods(backup.EncryptedPods)

@@ -111,8 +111,9 @@ func (p *ClusterPlan) planAnew(ctx context.Context, r Request) error {
 			return err
 		}
 		if n.Apart && !r.hasSource() && !r.Back {
-			r.Progress.Warn(warning.Advisory("%s is a cluster of one with older data than another node, so what was written to it is lost. To keep that instead, "+
-				"take a snapshot there, and recover from that file", n.Member))
+			r.Progress.Warn(warning.Advisory(warning.Cost,
+				"%s is a cluster of one with older data than another node, so what was written to it is lost. To keep that instead, "+
+					"take a snapshot there, and recover from that file", n.Member))
 		}
 	}
 	asked := r // the request's ID stays that of what the user has typed, also if an archive is found
@@ -155,7 +156,8 @@ func (p *ClusterPlan) makeJobs(r Request, archive *archiveSource, send func(*Rem
 	switch kind {
 	case oldData, olderData:
 		if kind == olderData {
-			r.Progress.Warn(warning.Advisory("the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it"))
+			r.Progress.Warn(warning.Advisory(warning.Cost,
+				"the last recovery was given up, so it is already undone; answer no, unless you want to undo the one before it"))
 		}
 		p.sources = append(p.sources, dataSource{Kind: kind, Revision: newestOld(nodes).Old, Chosen: true})
 		p.jobs, err = undoJobs(nodes, job)

@@ -59,7 +59,7 @@ func Reach(ctx context.Context, a Access) ([]*Remote, error) {
 		return nil, &UnreachedError{Err: err, None: none}
 	}
 	for _, err := range failed {
-		a.Listen.notice(warning.AdvisoryLine("%s", err))
+		a.Listen.notice(warning.AdvisoryLine(warning.Detour, "%s", err))
 	}
 	return nodes, nil
 }

@@ -92,9 +92,9 @@ func (p Progress) WarnOfMovedPods(encryptedPods bool) {
 	if encryptedPods {
 		where = "another node"
 	} else {
-		p.Warn(warning.Advisory("don't restart kubelets now; where one was restarted since the failure, pods with volumes may be killed and replaced"))
+		p.Warn(warning.Advisory(warning.Cost, "don't restart kubelets now; where one was restarted since the failure, pods with volumes may be killed and replaced"))
 	}
-	p.Warn(warning.Advisory("a pod that has moved to %s since the backup may run twice; if that would damage a shared volume, "+
+	p.Warn(warning.Advisory(warning.Cost, "a pod that has moved to %s since the backup may run twice; if that would damage a shared volume, "+
 		"stop the application on its node first", where))
 }
 
@@ -105,7 +105,7 @@ func (p Progress) WarnOfObstacles(nodes []*Remote) {
 		all.Obstacles = append(all.Obstacles, n.Obstacles...)
 	}
 	for _, problem := range all.Problems() {
-		p.Warn(warning.Advisory("%s", problem))
+		p.Warn(warning.Advisory(warning.State, "%s", problem))
 	}
 	for _, fix := range all.Fixes() {
 		p.Notice(fmt.Sprintf("hint: %s", fix))

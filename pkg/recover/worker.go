@@ -49,7 +49,7 @@ func (w Worker) Work(ctx context.Context, options Options) (*Proof, error) {
 		return nil, nil
 	}
 	if err := w.Settle(ctx, func(text string) { options.tellStep(command.Textf("%s", text)) }); err != nil {
-		options.Notice(command.Textf("%s", warning.AdvisoryLine("%s", err))) // --rebuild tries it again
+		options.Notice(command.Textf("%s", warning.AdvisoryLine(warning.Detour, "%s", err))) // --rebuild tries it again
 	}
 	options.tellStep(command.Textf("testing the control plane"))
 	return w.Prove(ctx, journal)

@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // setMembers sets the members of the new cluster from the options, or else from the snapshot.
@@ -59,11 +60,13 @@ func (p *Plan) snapshotMembers() []Target {
 	var members []Target
 	for _, m := range p.Snapshot.Members {
 		if m.Name == "" {
-			p.warn("member %x (%s) is left out: it has no name, like one that was added but not started; if it runs, name all members with --initial-cluster", uint64(m.ID), strings.Join(m.PeerURLs, ", "))
+			p.warn(warning.Cost,
+				"member %x (%s) is left out: it has no name, like one that was added but not started; if it runs, name all members with --initial-cluster",
+				uint64(m.ID), strings.Join(m.PeerURLs, ", "))
 			continue
 		}
 		if m.Learner {
-			p.warn("member %s was a learner: it becomes a voter; nothing to do", m.Name)
+			p.warn(warning.State, "member %s was a learner: it becomes a voter; nothing to do", m.Name)
 		}
 		members = append(members, Target{Name: m.Name, PeerURLs: slices.Clone(m.PeerURLs)})
 	}

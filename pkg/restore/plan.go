@@ -112,8 +112,8 @@ func NewToken() string {
 	return "kubectl-etcd-" + time.Now().UTC().Format("20060102T150405Z") + "-" + hex.EncodeToString(b[:])
 }
 
-func (p *Plan) warn(format string, args ...any) {
-	p.Warnings = append(p.Warnings, warning.Advisory(format, args...))
+func (p *Plan) warn(reason warning.Reason, format string, args ...any) {
+	p.Warnings = append(p.Warnings, warning.Advisory(reason, format, args...))
 }
 
 // setBuild chooses the members to build and their directories.
@@ -145,7 +145,8 @@ func (p *Plan) warnAboutOthers(options Options) {
 	if p.Complete() || options.Token != "" {
 		return
 	}
-	p.warn("only member %s is restored: restore the others, too, with the commands that follow (token %s, revision %d)", options.Only, p.Token, p.NewRevision)
+	p.warn(warning.Chosen, "only member %s is restored: restore the others, too, with the commands that follow (token %s, revision %d)",
+		options.Only, p.Token, p.NewRevision)
 }
 
 // directory returns the absolute path of a member's data directory.
@@ -194,7 +195,8 @@ func (p *Plan) setRevision(options Options) error {
 	p.NewRevision = contents.Revision
 	if p.Bump == 0 {
 		if options.HighestKnown > contents.Revision {
-			p.warn("revisions go back from %d to %d: after the restore, restart the API servers and all controllers, or they miss changes", options.HighestKnown, contents.Revision)
+			p.warn(warning.Chosen, "revisions go back from %d to %d: after the restore, restart the API servers and all controllers, or they miss changes",
+				options.HighestKnown, contents.Revision)
 		}
 		return nil
 	}
@@ -211,13 +213,17 @@ func (p *Plan) warnAboutAlarms() {
 	for _, alarm := range p.Snapshot.Alarms {
 		kinds = append(kinds, alarm.Type)
 		if alarm.Type == "CORRUPT" && p.ClearAlarms {
-			p.warn("etcd had reported that the data of member %s differs from the others' (alarm CORRUPT): if this backup is from that member, restore another one", p.oldName(alarm.MemberID))
+			p.warn(warning.Cost,
+				"etcd had reported that the data of member %s differs from the others' (alarm CORRUPT): if this backup is from that member, restore another one",
+				p.oldName(alarm.MemberID))
 		}
 	}
 	if len(kinds) == 0 || p.ClearAlarms {
 		return
 	}
-	p.warn("the snapshot was taken under an alarm (%s), and the restored cluster starts with it: it refuses writes until the alarm is cleared; restore without --clear-alarms=false to leave it out", strings.Join(kinds, ", "))
+	p.warn(warning.Chosen,
+		"the snapshot was taken under an alarm (%s), and the restored cluster starts with it: it refuses writes until the alarm is cleared; "+
+			"restore without --clear-alarms=false to leave it out", strings.Join(kinds, ", "))
 }
 
 // oldName returns the name of a member of the snapshot, or else its ID.

@@ -80,8 +80,9 @@ func planForStored(file snapshot.File, seats []Seat, options Options) (*Plan, er
 	}
 	for i, m := range file.Members {
 		if was := listed[i].PeerURLs; !slices.Equal(m.PeerURLs, was) {
-			plan.Warnings = append(plan.Warnings, warning.Advisory("the only member has etcdutl's default address %s: it becomes %s at %s, as in its manifest; "+
-				"nothing to do", was[0], m.Name, m.PeerURLs[0]))
+			plan.Warnings = append(plan.Warnings, warning.Advisory(warning.State,
+				"the only member has etcdutl's default address %s: it becomes %s at %s, as in its manifest; "+
+					"nothing to do", was[0], m.Name, m.PeerURLs[0]))
 		}
 	}
 	var all []Target
@@ -93,7 +94,7 @@ func planForStored(file snapshot.File, seats []Seat, options Options) (*Plan, er
 		}
 	}
 	if len(missing) > 0 {
-		plan.Warnings = append(plan.Warnings, warning.Advisory("the backup has an etcd pod but no member for %s; if etcd is to run there, "+
+		plan.Warnings = append(plan.Warnings, warning.Advisory(warning.Next, "the backup has an etcd pod but no member for %s; if etcd is to run there, "+
 			"restore with --initial-cluster %s",
 			strings.Join(missing, ", "), command.Quote(InitialCluster(all))))
 	}

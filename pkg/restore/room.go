@@ -58,7 +58,7 @@ func (p *Plan) checkRoom(quota Quota) {
 	if small := DatabaseSize(file, true); !limit.Tight(small) {
 		text += fmt.Sprintf(", or restore with --bump-revision 1, which leaves out the history and needs %s", etcd.Size(small))
 	}
-	p.Warnings = append(p.Warnings, warning.Advisory("%s", text))
+	p.Warnings = append(p.Warnings, warning.Advisory(warning.State, "%s", text))
 }
 
 // ownFlags returns the flags that a member's command gets besides those of the restore: those of its manifest, and the quota.

@@ -56,7 +56,7 @@ func (s *Salvaged) Warnings() (warnings []warning.Warning) {
 		warnings = append(warnings, warning.Shortfall("%s", s.Loss))
 	}
 	if s.Doubt != "" {
-		warnings = append(warnings, warning.Advisory("%s", s.Doubt))
+		warnings = append(warnings, warning.Advisory(warning.State, "%s", s.Doubt))
 	}
 	return warnings
 }
@@ -83,7 +83,7 @@ func SalvageWithLog(ctx context.Context, dataDir, logDir string, revision int64,
 			return err
 		}
 		if s.Doubt != "" {
-			doubts = append(doubts, warning.Advisory("%s", s.Doubt))
+			doubts = append(doubts, warning.Advisory(warning.State, "%s", s.Doubt))
 		}
 		s.Doubt = strings.Join(warning.Strings(doubts), "; ")
 		if revision != 0 && s.Revision > revision {

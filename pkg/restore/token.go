@@ -41,7 +41,7 @@ func (p *Plan) setSharedRevision(options Options) error {
 	if options.Token == "" {
 		p.Token += fmt.Sprintf(pinFormat, p.Snapshot.Contents.Revision, p.NewRevision, p.Snapshot.Contents.Hash)
 	} else if p.Bump > 0 && options.HighestKnown > 0 {
-		p.warn("all members need revision %d, and another run may choose a higher one: "+
+		p.warn(warning.Next, "all members need revision %d, and another run may choose a higher one: "+
 			"restore the first member without --initial-cluster-token, and the others with the commands that it prints", p.NewRevision)
 	}
 	return nil
@@ -60,7 +60,7 @@ func (p *Plan) follow(first pin, asked int64) error {
 			"the token's first member was restored from another backup of revision %d, so its keys, leases or users may differ: %s", first.from, again))
 	}
 	if asked >= 0 && asked != bump {
-		p.warn("the token sets revision %d, not --bump-revision; for another one, %s", first.to, again)
+		p.warn(warning.Chosen, "the token sets revision %d, not --bump-revision; for another one, %s", first.to, again)
 	}
 	return p.setRevision(Options{Bump: bump})
 }

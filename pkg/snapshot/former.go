@@ -36,7 +36,8 @@ func (d *Database) formerMembers(ctx context.Context, members []etcd.Member) (wa
 	current := func(m etcd.Member) bool { return slices.Contains(ids, uint64(m.ID)) }
 	for _, m := range members {
 		if m.Name != "" && !current(m) && slices.ContainsFunc(members, current) {
-			warnings = append(warnings, warning.Advisory("the snapshot still lists the former member %s (%s); leave it out with restore --live or recover --lost",
+			warnings = append(warnings, warning.Advisory(warning.State,
+				"the snapshot still lists the former member %s (%s); leave it out with restore --live or recover --lost",
 				m.Name, m.ID))
 		}
 	}

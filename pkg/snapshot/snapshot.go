@@ -207,7 +207,7 @@ func (d *Database) verify(ctx context.Context) (*File, error) {
 		f.Warnings = append(f.Warnings, f.Doubt)
 	}
 	if found.missing > 0 {
-		f.Gaps = warning.Advisory("the source had lost the records of %s between %d and %d",
+		f.Gaps = warning.Advisory(warning.State, "the source had lost the records of %s between %d and %d",
 			etcd.Count(found.missing, "revision"), max(d.CompactRevision, 1), d.Revision)
 		f.Warnings = append(f.Warnings, f.Gaps)
 	}

@@ -37,7 +37,7 @@ func (l *lostBlocks) warning() warning.Warning {
 	if l.values == 0 {
 		return warning.Warning{}
 	}
-	return warning.Advisory("the disk may have lost a part of %s, such as %s: it has a whole page of zeros", etcd.Count(l.values, "value"), l.first)
+	return warning.Advisory(warning.State, "the disk may have lost a part of %s, such as %s: it has a whole page of zeros", etcd.Count(l.values, "value"), l.first)
 }
 
 // hasLostBlock reports whether a record, at offset in its page, has zeros that begin and end with blocks of the disk.

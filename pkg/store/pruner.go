@@ -169,7 +169,7 @@ func warn(ctx context.Context, a *Archive, all []*Contents, plans []*Pruning) er
 			p.Ignored = append(p.Ignored, Ignored{name, "not signed by a trusted writer, or damaged, or of another cluster: the size is not counted"})
 		}
 		if damage := all[i].Timeline.Damage; damage != nil && !p.Whole {
-			p.Warnings = append(p.Warnings, warning.Advisory("%s", damage))
+			p.Warnings = append(p.Warnings, warning.Advisory(warning.State, "%s", damage))
 		}
 		if !deletes {
 			continue
@@ -180,7 +180,7 @@ func warn(ctx context.Context, a *Archive, all []*Contents, plans []*Pruning) er
 		}
 		cold[p.Timeline] = unreadable
 		for _, m := range unreadable {
-			p.Warnings = append(p.Warnings, warning.Advisory("%s in timeline %s is kept, but can't be read: it is in cold storage, "+
+			p.Warnings = append(p.Warnings, warning.Advisory(warning.State, "%s in timeline %s is kept, but can't be read: it is in cold storage, "+
 				"or the store needs another key for it", m.name("base"), p.Timeline))
 		}
 	}

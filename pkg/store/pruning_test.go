@@ -83,7 +83,7 @@ func TestNewPlan(t *testing.T) {
 	if damage == nil {
 		t.Fatal("no timeline is damaged")
 	}
-	deletes, warns := &Pruning{Names: []string{"base"}}, &Pruning{Warnings: []warning.Warning{warning.Advisory("cold")}}
+	deletes, warns := &Pruning{Names: []string{"base"}}, &Pruning{Warnings: []warning.Warning{warning.Advisory(warning.State, "cold")}}
 	for _, test := range []struct {
 		name           string
 		timelines      []*Pruning
@@ -113,11 +113,11 @@ func TestKeepNews(t *testing.T) {
 		findings int
 	}{
 		{"nothing", Pruning{Timeline: "a"}, false, 0},
-		{"new findings", Pruning{Timeline: "a", Warnings: []warning.Warning{warning.Advisory("cold")}, Ignored: []Ignored{{Name: "x"}}}, true, 2},
-		{"the same again", Pruning{Timeline: "a", Warnings: []warning.Warning{warning.Advisory("cold")}, Ignored: []Ignored{{Name: "x"}}}, false, 0},
+		{"new findings", Pruning{Timeline: "a", Warnings: []warning.Warning{warning.Advisory(warning.State, "cold")}, Ignored: []Ignored{{Name: "x"}}}, true, 2},
+		{"the same again", Pruning{Timeline: "a", Warnings: []warning.Warning{warning.Advisory(warning.State, "cold")}, Ignored: []Ignored{{Name: "x"}}}, false, 0},
 		{"one more", Pruning{Timeline: "a", Ignored: []Ignored{{Name: "x"}, {Name: "y"}}}, true, 1},
-		{"in another timeline", Pruning{Timeline: "b", Warnings: []warning.Warning{warning.Advisory("cold")}}, true, 1},
-		{"a deletion", Pruning{Timeline: "a", Names: []string{"base"}, Warnings: []warning.Warning{warning.Advisory("cold")}}, true, 0},
+		{"in another timeline", Pruning{Timeline: "b", Warnings: []warning.Warning{warning.Advisory(warning.State, "cold")}}, true, 1},
+		{"a deletion", Pruning{Timeline: "a", Names: []string{"base"}, Warnings: []warning.Warning{warning.Advisory(warning.State, "cold")}}, true, 0},
 	} {
 		got := &test.timeline
 		if reported := p.keepNews(got); reported != test.reported || len(got.Ignored)+len(got.Warnings) != test.findings {

@@ -47,7 +47,7 @@ func (p *Plan) awaitServers(ctx context.Context, live past.Source, guards []Obje
 				continue
 			}
 			if p.say != nil && limited.Err() != nil && ctx.Err() == nil {
-				p.say(warning.AdvisoryLine("Service %s/%s has no ready Pod, and %s comes back anyway; until it has one, %s",
+				p.say(warning.AdvisoryLine(warning.Cost, "Service %s/%s has no ready Pod, and %s comes back anyway; until it has one, %s",
 					service.Namespace, service.Name, guard.String(), consequences[guard.Resource]))
 			}
 		}

@@ -236,7 +236,7 @@ func (u *undeleter) findOmissions(ctx context.Context, plan *Plan) error {
 }
 
 func (u *undeleter) warnOfEarlier(cause error) {
-	u.User.Warn(warning.Advisory("it is not known whether more was deleted just before: %s", etcd.Shorten(cause)))
+	u.User.Warn(warning.Advisory(warning.Detour, "it is not known whether more was deleted just before: %s", etcd.Shorten(cause)))
 }
 
 // offerOmissions asks whether what was deleted just before the target comes back too, and returns the plan to go on with.

@@ -46,6 +46,7 @@ func (u *undeleter) nameUnknownMarks(ctx context.Context, after int64) {
 		}
 	}
 	if len(objects) > 0 {
-		u.User.Warn(warning.Advisory("it is not known whether the last, encrypted write of %s began a deletion: %s", NameSome(objects), etcd.Shorten(cause)))
+		u.User.Warn(warning.Advisory(warning.Detour, "it is not known whether the last, encrypted write of %s began a deletion: %s",
+			NameSome(objects), etcd.Shorten(cause)))
 	}
 }

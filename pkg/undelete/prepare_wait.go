@@ -49,7 +49,7 @@ func (u *undeleter) onlyProven(ctx context.Context, plan *Plan) (*Plan, error) {
 }
 
 func (u *undeleter) nameUnprotected(volumes []string) {
-	u.User.Warn(warning.Advisory("these volumes are not protected, so Kubernetes will delete their disks; to keep them, run this now:"))
+	u.User.Warn(warning.Advisory(warning.Verdict, "these volumes are not protected, so Kubernetes will delete their disks; to keep them, run this now:"))
 	for _, name := range volumes {
 		u.notice("  %s", retainLine(name))
 	}

@@ -34,11 +34,11 @@ func (u *undeleter) report(e progress) {
 		u.unchecked = true
 		u.notice("note: the check was ended early; in a minute, look for the objects with kubectl get")
 	case eventTakenBack:
-		u.User.Warn(warning.Advisory("the write of %s was taken back, because %s", NameSome(e.Objects), etcd.Shorten(e.Err)))
+		u.User.Warn(warning.Advisory(warning.Verdict, "the write of %s was taken back, because %s", NameSome(e.Objects), etcd.Shorten(e.Err)))
 	case eventCopying:
 		u.noticeLine("creating " + NameSome(e.Objects) + " through the API server instead, with a new UID")
 	case eventNotReadBack:
-		u.User.Warn(warning.Advisory("it is not known whether the API server can read %s: %s", NameSome(e.Objects), etcd.Shorten(e.Err)))
+		u.User.Warn(warning.Advisory(warning.Detour, "it is not known whether the API server can read %s: %s", NameSome(e.Objects), etcd.Shorten(e.Err)))
 		u.notice("check that now, because one value that it can't read keeps it from listing the whole type: %s", kubectl("get", e.Objects[0].Object))
 	case eventStayed:
 		u.User.Detail("the objects are still there")

@@ -85,7 +85,7 @@ func PrepareRevert(ctx context.Context, o RevertOptions) (*RevertPlan, error) {
 	case differs:
 		plan.Writes = !r.DryRun
 		if deleting {
-			plan.Warnings = append(plan.Warnings, warning.Advisory("%s is being deleted, and revert changes only its content", r.name()))
+			plan.Warnings = append(plan.Warnings, warning.Advisory(warning.Verdict, "%s is being deleted, and revert changes only its content", r.name()))
 		}
 		if fixed != "" {
 			plan.Warnings = append(plan.Warnings, warning.Shortfall("left out, because it can't be changed back: %s", fixed))

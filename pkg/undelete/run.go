@@ -133,7 +133,7 @@ func (u *undeleter) explainHarm(ctx context.Context, harm *harmError) error {
 		lines = append(lines, "  "+command.Join([]string{"etcdctl", "del", key}))
 	}
 	if ctx.Err() != nil { // the error and its hint are not shown then
-		u.User.Warn(warning.Advisory("%v", harm))
+		u.User.Warn(warning.Advisory(warning.Verdict, "%v", harm))
 		for _, line := range lines {
 			u.noticeLine(line)
 		}

@@ -86,7 +86,7 @@ func awaitDeletion(ctx context.Context, s past.Source, target Target, o waitOpti
 	}
 	w.volumes = o.Volumes
 	if err := w.retain(ctx); err != nil {
-		o.Say(warning.AdvisoryLine("%s", err))
+		o.Say(warning.AdvisoryLine(warning.Detour, "%s", err))
 	}
 	if o.Unprotected != nil {
 		if volumes, err := w.unprotected(ctx, s); err != nil {

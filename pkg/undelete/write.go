@@ -229,7 +229,7 @@ func (r *writeRun) giveBack(ctx context.Context, api API, objects []Object, done
 	}
 	made := slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return left[o.Object] })
 	if err := api.giveBackAll(ctx, made); err != nil && r.Plan.say != nil {
-		r.Plan.say(warning.AdvisoryLine("%s still manages fields of the new objects, so the next server-side apply may need --force-conflicts: %s",
+		r.Plan.say(warning.AdvisoryLine(warning.Next, "%s still manages fields of the new objects, so the next server-side apply may need --force-conflicts: %s",
 			fieldManager, etcd.Shorten(err)))
 	}
 }

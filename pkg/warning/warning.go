@@ -1,7 +1,5 @@
 // Package warning gives every warning a type, which decides the exit code. The warnings of a cron job are never read, so
 // only an [Advisory] may end with 0. If a result would be wrong, or data lost or leaked, refuse instead of warning.
-//
-// test/warnings lists each warning of the source with the reason for its type.
 package warning
 
 import (
@@ -16,9 +14,9 @@ type Warning struct {
 	shortfall bool
 }
 
-// Advisory returns a warning after which the result is still all that was asked for. Its arguments are those of
-// [command.Textf].
-func Advisory(format string, values ...any) Warning {
+// Advisory returns a warning after which the result is still all that was asked for. The reason makes the caller say
+// why, and is not printed. The other arguments are those of [command.Textf].
+func Advisory(_ Reason, format string, values ...any) Warning {
 	return Warning{text: command.Textf(format, values...)}
 }
 
@@ -28,8 +26,8 @@ func Shortfall(format string, values ...any) Warning {
 }
 
 // AdvisoryLine returns an [Advisory] with its label, for a stream of notices that are only text, such as a node's log.
-func AdvisoryLine(format string, values ...any) string {
-	return "warning: " + command.Textf(format, values...).String()
+func AdvisoryLine(reason Reason, format string, values ...any) string {
+	return "warning: " + Advisory(reason, format, values...).String()
 }
 
 // IsShortfall reports whether w is a [Shortfall].

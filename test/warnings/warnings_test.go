@@ -1,12 +1,16 @@
-// Package warnings goes through every warning in the product's source, and asks whether the command may still exit with 0.
+// Package warnings refuses warnings that have no type, because they would bypass the exit code.
 package warnings
 
 import (
-	"cmp"
-	"flag"
-	"maps"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io/fs"
 	"os"
+	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -14,109 +18,81 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
-// list has a line for each warning: its reason, a tab, its package and its text.
-const list = "testdata/warnings.txt"
+// printers are the files that put the label before a typed warning.
+var printers = []string{"pkg/warning/warning.go"}
 
-var update = flag.Bool("update", false, "write the list again, with ? as the reason of each new warning")
-
-// reasons say why the result is still all that was asked for. A warning that none fits is a shortfall, or a refusal.
-var reasons = map[string]string{
-	"cost":      "the plan says what the operation costs or risks, before it asks",
-	"chosen":    "the user has asked for just this, with a flag or by naming the source",
-	"state":     "it is about the cluster, the backup or the machine, and not about this command's result",
-	"detour":    "the same result is reached in another way, or without a side check that the result doesn't claim",
-	"next":      "it names a step that is not this command's",
-	"leftover":  "something temporary stays behind, without a secret in it",
-	"endless":   "a command that runs until it is stopped tries again, and reports its state to status and in metrics",
-	"postponed": "a later run does it, and nothing is lost until then",
-	"verdict":   "the command's result and exit code say the same by themselves",
-	"relayed":   "it shows warnings that are listed where they are made",
+// findUntyped returns the position and the text of each untyped warning in the product's source below root.
+func findUntyped(root fs.FS) (found []string, err error) {
+	files := token.NewFileSet()
+	err = fs.WalkDir(root, "pkg", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || !isChecked(name) {
+			return err
+		}
+		source, err := fs.ReadFile(root, name)
+		if err != nil {
+			return err
+		}
+		file, err := parser.ParseFile(files, name, source, parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		for node := range ast.Preorder(file) {
+			if text := untypedText(node); text != "" {
+				found = append(found, files.Position(node.Pos()).String()+": "+text)
+			}
+		}
+		return nil
+	})
+	return found, err
 }
 
-// check returns what is wrong with the warnings of the source, given the reason for each key.
-func check(all []found, listed map[string]string) (faults []string) {
-	stale := maps.Clone(listed)
-	for _, w := range all {
-		delete(stale, w.key())
-		reason, at := listed[w.key()], w.position.String()+": "
-		switch {
-		case w.form == untyped:
-			faults = append(faults, at+"give this a type of pkg/warning: "+w.text)
-		case w.form == shortfall && reason != "shortfall":
-			faults = append(faults, at+"list this as a shortfall: "+w.text)
-		case w.form != shortfall && reasons[reason] == "":
-			faults = append(faults, at+"is the result still all that was asked for? List the reason, or else refuse or use Shortfall: "+w.text)
+func isChecked(name string) bool {
+	ofTests := strings.HasSuffix(name, "_test.go") || strings.Contains(name, "test/") || strings.Contains(name, "testdata/")
+	return path.Ext(name) == ".go" && !ofTests && !slices.Contains(printers, name)
+}
+
+// untypedText returns a string that begins with a label, or a field that keeps warnings as text. Other nodes give "".
+func untypedText(node ast.Node) string {
+	switch node := node.(type) {
+	case *ast.BasicLit:
+		text, _ := strconv.Unquote(node.Value) // a number has no text
+		if strings.HasPrefix(strings.ToLower(text), "warning:") {
+			return text
+		}
+	case *ast.Field:
+		if of := types.ExprString(node.Type); len(node.Names) == 1 && isUntypedField(node.Names[0].Name, of) {
+			return node.Names[0].Name + " " + of
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(stale)) {
-		faults = append(faults, "the source no longer has "+key)
-	}
-	return faults
+	return ""
 }
 
-func TestEveryWarningHasATypeAndAReason(t *testing.T) {
+func isUntypedField(name, of string) bool {
+	isText := slices.Contains([]string{"string", "command.Text"}, strings.TrimPrefix(of, "[]"))
+	return isText && strings.HasPrefix(strings.ToLower(name), "warning")
+}
+
+func TestEveryWarningHasAType(t *testing.T) {
 	needs.Time(t, "it parses the whole source")
-	all, err := findAll(os.DirFS("../.."))
+	found, err := findUntyped(os.DirFS("../.."))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if *update {
-		writeList(t, all, readList(t))
-	}
-	faults := check(all, readList(t))
-	if len(faults) > 0 {
-		t.Errorf("%s\n-update adds new warnings to %s; warnings_test.go has the reasons", strings.Join(faults, "\n"), list)
+	if len(found) > 0 {
+		t.Errorf("give these a type of pkg/warning:\n%s", strings.Join(found, "\n"))
 	}
 }
 
-func readList(t *testing.T) map[string]string {
-	t.Helper()
-	data, err := os.ReadFile(list)
-	if err != nil {
-		t.Fatal(err)
-	}
-	listed := map[string]string{}
-	for line := range strings.Lines(string(data)) {
-		reason, key, _ := strings.Cut(strings.TrimRight(line, "\r\n"), "\t")
-		listed[key] = reason
-	}
-	return listed
-}
-
-func writeList(t *testing.T, all []found, listed map[string]string) {
-	t.Helper()
-	var lines []string
-	for _, w := range all {
-		reason := cmp.Or(listed[w.key()], "?")
-		if w.form == shortfall {
-			reason = "shortfall"
-		}
-		lines = append(lines, reason+"\t"+w.key()+"\n")
-	}
-	if err := os.WriteFile(list, []byte(strings.Join(slices.Compact(lines), "")), 0o644); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func TestCheck(t *testing.T) {
-	listed := map[string]string{"pkg/a: it is slow": "detour", "pkg/a: a file is left out": "shortfall"}
-	const known = `func f() { warning.Advisory("it is " + "slow"); warning.Shortfall("a file is left out") }; `
-	for source, want := range map[string]string{
-		known: "",
-		known + `func g() { s.Noticef("warning: %v", err) }`:                             "give this a type",
-		known + `type Plan struct { Warnings []string }`:                                 "give this a type",
-		known + `func g() { s.Warn(warning.Advisory("keys are missing")) }`:              "List the reason",
-		known + `func g() { s.Warn(warning.Advisory("%s", err)) }`:                       `List the reason, or else refuse or use Shortfall: "%s", err`,
-		known + `func g() { s.Say(s.State("warning", render.Warn)) }`:                    "List the reason",
-		known + `func w(format string) { warning.Advisory(format) }; var _ = p.w("new")`: "use Shortfall: new",
-		strings.Replace(known, "Shortfall", "Advisory", 1):                               "use Shortfall: a file is left out",
-		strings.Replace(known, "Advisory", "Shortfall", 1):                               "list this as a shortfall",
-		`func f() { warning.Advisory("it is slow") }`:                                    "no longer has pkg/a: a file",
+func TestFindUntyped(t *testing.T) {
+	for source, want := range map[string]int{
+		`func f() { s.Warn(warning.Advisory(warning.Detour, "it is slow")) }`: 0,
+		`type Plan struct { Warnings []warning.Warning }`:                     0,
+		`func f() { s.Noticef("warning: %v", err) }`:                          1,
+		`type Plan struct { Warnings []string }`:                              1,
 	} {
-		all, err := findAll(fstest.MapFS{"pkg/a/a.go": {Data: []byte("package a; " + source)}})
-		faults := strings.Join(check(all, listed), "\n")
-		if err != nil || !strings.Contains(faults, want) || (want == "") != (faults == "") {
-			t.Errorf("%s:\ngot %q, %v; want %q", source, faults, err, want)
+		found, err := findUntyped(fstest.MapFS{"pkg/a/a.go": {Data: []byte("package a; " + source)}})
+		if err != nil || len(found) != want {
+			t.Errorf("%s:\ngot %q, %v; want %d", source, found, err, want)
 		}
 	}
 }

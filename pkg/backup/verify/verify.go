@@ -112,7 +112,8 @@ func (o Options) readTimeline(ctx context.Context, a *store.Archive, c *store.Co
 		return Timeline{}, err
 	}
 	for _, name := range c.Uncommitted {
-		o.Warn(warning.Advisory("%s in timeline %s can't be restored: it is being written, was interrupted, or has lost its .info; see what can be restored: %s",
+		o.Warn(warning.Advisory(warning.State,
+			"%s in timeline %s can't be restored: it is being written, was interrupted, or has lost its .info; see what can be restored: %s",
 			name, id, command.New(command.Archive, "backups")))
 	}
 	t := Timeline{v}

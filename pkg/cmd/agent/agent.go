@@ -278,11 +278,13 @@ func (o *agentOptions) readNodes(ctx context.Context, c discover.Cluster, k *con
 	defer cancel()
 	nodes, err := agent.ReadPlacement(ctx, k.Client.CoreV1(), c)
 	if err != nil {
-		o.Warn(warning.Advisory("it is not known whether a control plane node must be left out, or gets replaced at an upgrade: %s", collect.WhyNot("nodes", err)))
+		o.Warn(warning.Advisory(warning.Cost, "it is not known whether a control plane node must be left out, or gets replaced at an upgrade: %s",
+			collect.WhyNot("nodes", err)))
 	}
 	files, unlike := agent.SharedCertificate(c, o.node)
 	if len(unlike) > 0 {
-		o.Warn(warning.Advisory("all agents use the certificate %s, so the nodes that have it elsewhere are left out: %s", files.Cert, strings.Join(unlike, ", ")))
+		o.Warn(warning.Advisory(warning.Cost, "all agents use the certificate %s, so the nodes that have it elsewhere are left out: %s",
+			files.Cert, strings.Join(unlike, ", ")))
 	}
 	plain := distro.Of(c.Distro).Plain()
 	switch others := slices.DeleteFunc(slices.Clone(nodes.Except), func(node string) bool { return slices.Contains(unlike, node) }); {

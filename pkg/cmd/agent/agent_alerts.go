@@ -67,7 +67,7 @@ func (o *agentOptions) takeAlertSettings(installed *corev1.PodSpec) error {
 		}
 	}
 	if agent.Flag(*installed, "--metrics") == "" {
-		o.Warn(warning.Advisory("the agents serve no metrics, which the alerts need; turn them on: %s",
+		o.Warn(warning.Advisory(warning.Next, "the agents serve no metrics, which the alerts need; turn them on: %s",
 			command.New(command.Kubernetes, "agent", "install", "--metrics", ":9979")))
 	}
 	return nil

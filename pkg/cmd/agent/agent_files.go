@@ -117,7 +117,7 @@ func (f *agentFiles) choose(cluster discover.Cluster, installed *corev1.PodSpec,
 	case plain:
 		f.notice = command.Textf("note: the node files are stored only encrypted, so this backup can't rebuild lost machines")
 	case installed != nil && was == "":
-		f.warning = warning.Advisory("the installed agents don't store the cluster's keys, so the backup can't rebuild lost machines; "+
+		f.warning = warning.Advisory(warning.Cost, "the installed agents don't store the cluster's keys, so the backup can't rebuild lost machines; "+
 			"store them, or end this warning with --store-node-files=false: %s", rerun.Add("--store-node-files").Without("--yes"))
 	default:
 		f.value = "true"

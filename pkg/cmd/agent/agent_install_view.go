@@ -40,7 +40,7 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	o.viewHeartbeatPlan(s, site.installed, p)
 	o.viewPods(s, site, p)
 	for _, node := range p.LeftOut {
-		cli.ViewWarning(s, warning.Advisory("node %s or its member of etcd is not ready: run this again when it is", node))
+		cli.ViewWarning(s, warning.Advisory(warning.Next, "node %s or its member of etcd is not ready: run this again when it is", node))
 	}
 	cli.ViewWarnings(s, p.Warnings)
 }
@@ -170,7 +170,7 @@ func (o *installOptions) viewInstalled(s *render.Screen, site *agentSite, r *age
 	o.viewKeyToGuard(s, r)
 	cli.ViewWarnings(s, r.Warnings)
 	for _, missing := range r.Missing {
-		cli.ViewWarning(s, warning.Advisory("%s", missing))
+		cli.ViewWarning(s, warning.Advisory(warning.Verdict, "%s", missing))
 	}
 	backedUp := "etcd is backed up to " + command.Quote(r.Backup.Archive)
 	if len(r.Missing) > 0 {

@@ -154,14 +154,14 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	if options.Folder != "" && options.Node == "" && !o.sharedFolder {
 		options.Node = slices.DeleteFunc(collect.AgentsEtcd(cluster).Nodes, func(node string) bool { return slices.Contains(options.Nodes.Except, node) })[0]
 		options.Node = cmp.Or(node, options.Node) // it has the archive
-		o.Warn(warning.Advisory("the agent runs only on %s, and this folder is on the same node as etcd: "+
+		o.Warn(warning.Advisory(warning.Cost, "the agent runs only on %s, and this folder is on the same node as etcd: "+
 			"mount storage from another machine there on all nodes and add --shared-folder, or use --archive s3://BUCKET/PREFIX", options.Node))
 	}
 	if options.Folder != "" {
 		o.Noticef("note: an agent starts only if the folder %s exists on its node: create it there", options.Folder)
 	}
 	if profile, _ := agent.StoreProfile(o.place); profile != "" {
-		o.Warn(warning.Advisory("the agents don't get the profile %s: put its keys and its endpoint into the Secret of --env-from", profile))
+		o.Warn(warning.Advisory(warning.Cost, "the agents don't get the profile %s: put its keys and its endpoint into the Secret of --env-from", profile))
 	}
 	var env map[string]string
 	if o.envFrom != "" {
@@ -175,7 +175,7 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 		o.Warn(agent.ServiceUnknown(err))
 	}
 	if options.ClusterDNS {
-		o.Warn(warning.Advisory(agent.InClusterWarning))
+		o.Warn(warning.Advisory(warning.Cost, agent.InClusterWarning))
 	}
 	return o.printManifest([]runtime.Object{agent.DaemonSet(options)})
 }
@@ -234,7 +234,7 @@ func (o *manifestOptions) withoutInstalled(c discover.Cluster, cause error) erro
 	if len(hints) > 0 {
 		return command.WithHints(err, hints...)
 	}
-	o.Warn(warning.Advisory("%v", err))
+	o.Warn(warning.Advisory(warning.Detour, "%v", err))
 	return nil
 }
 

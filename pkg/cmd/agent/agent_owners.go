@@ -25,7 +25,7 @@ func (o *agentOptions) respectGitOps(i agent.Installed) (warnings []warning.Warn
 	case tool == "":
 		return nil, nil
 	case o.force:
-		return []warning.Warning{warning.Advisory("%s has applied the agent, and undoes this change if it still manages it", tool)}, nil
+		return []warning.Warning{warning.Advisory(warning.Cost, "%s has applied the agent, and undoes this change if it still manages it", tool)}, nil
 	}
 	return nil, command.WithHints(fmt.Errorf("%s manages the agent %s/%s, and would undo this change", tool, i.Namespace, i.Name),
 		command.Textf("change or remove the agent in the repository that %s reads", tool),
@@ -45,11 +45,13 @@ func (o *installOptions) respectClusterAPI(site *agentSite, pods agent.Options) 
 			command.Textf("use an image that contains kubectl-etcd: %s", rerun.Set("--image", rerun.Image).Without("--program")),
 			command.Textf("or copy it anyway, and install again after each upgrade: %s", rerun.Overrule(rerun.Owner)))
 	case pods.Image == "":
-		site.warnings = append(site.warnings, warning.Advisory("%s, and new nodes have no copy of this program: run this again after each upgrade, or use --image",
+		site.warnings = append(site.warnings, warning.Advisory(warning.Cost,
+			"%s, and new nodes have no copy of this program: run this again after each upgrade, or use --image",
 			replacesNodes))
 	}
 	if pods.Node != "" || pods.Folder != "" {
-		site.warnings = append(site.warnings, warning.Advisory("%s: an agent that is tied to one node ends then, and a folder on that node's own disk is lost",
+		site.warnings = append(site.warnings, warning.Advisory(warning.Cost,
+			"%s: an agent that is tied to one node ends then, and a folder on that node's own disk is lost",
 			replacesNodes))
 	}
 	return nil

@@ -137,13 +137,13 @@ func (o *installOptions) handOver(ctx context.Context, site *agentSite, r *agent
 	mine, onlyHere := agent.ProxyOf(o.Getenv).For(server)
 	switch {
 	case onNode:
-		r.Store.Warnings = append(r.Store.Warnings, warning.Advisory("for each agent, the proxy %s is its own node, and not this machine", theirs))
+		r.Store.Warnings = append(r.Store.Warnings, warning.Advisory(warning.Cost, "for each agent, the proxy %s is its own node, and not this machine", theirs))
 	case theirs != "" && o.copyProxy:
 		o.way.proxy = theirs + "; its address and any password are copied into the Secret"
 	case theirs != "":
 		o.way.proxy = theirs + ", from the Secret"
 	case mine != "" && r.Store.Bucket != nil && site.installed.Template() == nil:
-		r.Store.Warnings = append(r.Store.Warnings, warning.Advisory("the store was tried through the proxy %s, which the agents don't get. %s",
+		r.Store.Warnings = append(r.Store.Warnings, warning.Advisory(warning.Cost, "the store was tried through the proxy %s, which the agents don't get. %s",
 			mine, o.howToProxy(site.installed, onlyHere)))
 	case mine != "":
 		o.way.proxy = fmt.Sprintf("none: the agents don't get yours, %s. %s", mine, o.howToProxy(site.installed, onlyHere))

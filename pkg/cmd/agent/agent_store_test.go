@@ -49,7 +49,7 @@ func TestInstallAndTheProxy(t *testing.T) {
 		}
 		r := agent.Request{Store: agent.Store{Bucket: &store.Bucket{}}}
 		if err := o.handOver(t.Context(), site, &r); err != nil {
-			r.Store.Warnings = []warning.Warning{warning.Advisory("%s", err.Error())}
+			r.Store.Warnings = []warning.Warning{warning.Advisory(warning.State, "%s", err.Error())}
 		}
 		said := strings.Join(warning.Strings(r.Store.Warnings), "") + o.way.proxy
 		if !strings.Contains(said, test.says) || test.says == "" && said != "" || strings.Contains(said, "S3CRET") || r.Store.Credentials["HTTPS_PROXY"] != test.copied {

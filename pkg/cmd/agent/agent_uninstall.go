@@ -61,7 +61,7 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 	}
 	plan.Warnings = append(site.WaitingChanges(ctx, site.installed), site.warnings...)
 	if site.installed.Options().Heartbeat != "" {
-		plan.Warnings = append(plan.Warnings, warning.Advisory("the heartbeat stops: pause its check, or the service pages you"))
+		plan.Warnings = append(plan.Warnings, warning.Advisory(warning.Cost, "the heartbeat stops: pause its check, or the service pages you"))
 	}
 	if agreed, err := o.Propose(ctx, cli.UpkeepFlags{DryRun: o.DryRun, Yes: o.yes}, cli.Proposal{
 		Result:   o.object(plan),

@@ -146,7 +146,7 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 			o.Detailf("%s", timelineText(n.Timeline))
 		case !n.Warning.IsZero():
 			o.Heed(n.Warning)
-			o.Noticef("%s", warning.AdvisoryLine("%s", n.Warning))
+			o.Noticef("%s", warning.AdvisoryLine(warning.Relayed, "%s", n.Warning))
 		}
 	}
 	notice, deleted, err := backup.TakeBaseAndPrune(ctx, options, o.Keep.Rules)

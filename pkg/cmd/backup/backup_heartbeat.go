@@ -81,7 +81,7 @@ func (o *Options) callAfter(ctx context.Context, doubtful bool, failure error) e
 		return ctx.Err()
 	}
 	if err != nil {
-		o.Warn(warning.Advisory("the backup is saved, but its heartbeat has failed: %s", err.Error()))
+		o.Warn(warning.Advisory(warning.State, "the backup is saved, but its heartbeat has failed: %s", err.Error()))
 	}
 	return nil
 }

@@ -180,7 +180,7 @@ func (l *FollowLog) capture(n backup.Notice) {
 
 func (l *FollowLog) pruned(p *store.Pruning) {
 	for _, line := range p.LeftAlone() {
-		l.warn(time.Now(), warning.Advisory("not pruned and not counted: %s", line))
+		l.warn(time.Now(), warning.Advisory(warning.State, "not pruned and not counted: %s", line))
 	}
 	for _, w := range p.Warnings {
 		l.warn(time.Now(), w)

@@ -116,7 +116,7 @@ func TestBackupViewWarns(t *testing.T) {
 	var out bytes.Buffer
 	screen := render.NewScreen(&out, render.Terminal{})
 	viewBackup(screen, saved{Report: &backup.Report{Path: "s.db",
-		Member: "a", Warnings: []warning.Warning{warning.Advisory("a knows no leader")}}}, hint.Restore("s.db"))
+		Member: "a", Warnings: []warning.Warning{warning.Advisory(warning.State, "a knows no leader")}}}, hint.Restore("s.db"))
 	if err := screen.Flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,8 @@ func TestBackupViewWarns(t *testing.T) {
 func TestFollowLogWarns(t *testing.T) {
 	var out bytes.Buffer
 	log := &FollowLog{Out: &out}
-	log.see(backup.Notice{Time: clitest.Noon, Base: &backup.BaseNotice{Warnings: []warning.Warning{warning.Advisory("b gave no snapshot: no answer")}}})
+	log.see(backup.Notice{Time: clitest.Noon, Base: &backup.BaseNotice{Warnings: []warning.Warning{warning.Advisory(warning.State,
+		"b gave no snapshot: no answer")}}})
 	if _, line, _ := strings.Cut(out.String(), "\n"); !strings.HasSuffix(line, "warning   b gave no snapshot: no answer\n") {
 		t.Errorf("got %s", out.String())
 	}

@@ -90,7 +90,7 @@ func parseWithin(text string) (time.Duration, error) {
 func (f *keepFlags) completeRunning(s *cli.Session) error {
 	if _, months, differ := twoReadings(f.Within); differ {
 		plain := plainDuration(months)
-		s.Warn(warning.Advisory("%v. It is read as months (%s), which deletes less; write it in days or hours", unclear(f.Within), plain))
+		s.Warn(warning.Advisory(warning.Chosen, "%v. It is read as months (%s), which deletes less; write it in days or hours", unclear(f.Within), plain))
 		f.Within = plain
 	}
 	if err := f.complete(); err != nil {
@@ -98,7 +98,7 @@ func (f *keepFlags) completeRunning(s *cli.Session) error {
 	}
 	for _, name := range KeepNames {
 		if s.Given(name[len("--"):]) && f.Rules.IsZero() && !f.All {
-			s.Warn(warning.Advisory("%s is no rule with this value, so nothing is deleted", name))
+			s.Warn(warning.Advisory(warning.Chosen, "%s is no rule with this value, so nothing is deleted", name))
 		}
 	}
 	return nil

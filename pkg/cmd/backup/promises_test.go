@@ -35,7 +35,7 @@ func everyNotice() []backup.Notice {
 		{Time: now, Segment: stored},
 		{Time: now, Base: base},
 		{Time: now, Idle: &segment.Progress{Time: now}},
-		{Time: now, Warning: warning.Advisory("slow")},
+		{Time: now, Warning: warning.Advisory(warning.State, "slow")},
 		{Time: now, Err: errors.New("boom")},
 		{Time: now, Capture: &backup.CaptureEvent{Disagree: true}},
 		{Time: now, Capture: &backup.CaptureEvent{Lost: errors.New("boom")}},

@@ -48,7 +48,7 @@ func TestBackupScreens(t *testing.T) {
 		viewBackup(s, saved{Report: &report, Lacks: saveForPods("node1", nil)}, hint.Restore(report.Path))
 	}
 	clitest.Screen(t, "backup", file)
-	report.Warnings = []warning.Warning{warning.Advisory("etcd-node1 knows no leader, so the latest writes may be missing")}
+	report.Warnings = []warning.Warning{warning.Advisory(warning.State, "etcd-node1 knows no leader, so the latest writes may be missing")}
 	clitest.Screen(t, "backup-doubtful", file)
 
 	base := &backup.BaseNotice{Info: store.Info{Keys: 48210, Size: 412 << 20, StoredSize: 61 << 20, Started: ago(4 * time.Second), Finished: ago(0)}}
@@ -78,7 +78,7 @@ func TestFollowAtATerminal(t *testing.T) {
 		t.Errorf("routine has lines:\n%s", out)
 	}
 	log.see(backup.Notice{Timeline: &backup.TimelineNotice{Opened: true, Timeline: store.Timeline{Reason: store.Gap}}})
-	log.see(backup.Notice{Capture: &backup.CaptureEvent{Disagree: true, Warning: warning.Advisory("the members differ")}})
+	log.see(backup.Notice{Capture: &backup.CaptureEvent{Disagree: true, Warning: warning.Advisory(warning.State, "the members differ")}})
 	log.see(backup.Notice{Err: backup.ErrWrite})
 	for _, want := range []string{"(gap)", "critical: the members differ", "error: "} {
 		if !strings.Contains(out.String(), want) {

@@ -140,7 +140,7 @@ func (s *Session) WriterRecipients(f ArchiveFlags) ([]age.Recipient, error) {
 		return nil, BadRecipient(err)
 	}
 	if len(recipients) == 1 {
-		s.Warn(warning.Advisory("if you lose this one private key, the backup can't be read; create a second key, and add it with --recipient: %s",
+		s.Warn(warning.Advisory(warning.State, "if you lose this one private key, the backup can't be read; create a second key, and add it with --recipient: %s",
 			command.New(command.Nothing, "keygen", "-f", "second-key.txt")))
 	}
 	return recipients, nil

@@ -40,7 +40,7 @@
 // # Warnings
 //
 // A warning is a value of pkg/warning, given to Session.Warn or printed in a result. After an Advisory, the result
-// is still all that was asked for. After a Shortfall, the command exits with 1. test/warnings lists them all.
+// is still all that was asked for. After a Shortfall, the command exits with 1.
 //
 // # Errors
 //

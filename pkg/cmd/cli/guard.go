@@ -101,7 +101,7 @@ func (g *Guard) Refusals(ctx context.Context, t *Target, c *connect.Cluster, ove
 	}
 	all := g.findings(ctx, t, c, overview)
 	for _, found := range all.Warning(g.op) {
-		t.Warn(warning.Advisory("%s", found.Text))
+		t.Warn(warning.Advisory(warning.Cost, "%s", found.Text))
 	}
 	goes := g.going(overview)
 	blocking := slices.DeleteFunc(all.Blocking(g.op), func(f health.Finding) bool { return f.Allows(goes, g.adds) })
@@ -112,7 +112,7 @@ func (g *Guard) Refusals(ctx context.Context, t *Target, c *connect.Cluster, ove
 	anyway := rerun.Set("--overrule", rerun.List(rerun.Each(slices.Compact(ids))...))
 	for _, found := range blocking {
 		if slices.Contains(g.overruled, string(found.Rule())) {
-			t.Warn(warning.Advisory("overruled: %s", found.Text))
+			t.Warn(warning.Advisory(warning.Chosen, "overruled: %s", found.Text))
 			continue
 		}
 		instead := command.Textf("%s; to continue anyway, at the risk of losing data: %s", found.Fix, anyway)

@@ -40,7 +40,7 @@ func (t *Target) ConnectToMeasure(ctx context.Context, allowed bool) (clusters [
 			if err == nil || ctx.Err() != nil {
 				return clusters, nil, err
 			}
-			t.Warn(warning.Advisory("not every round trip can be measured, because the pods don't start: %v", err))
+			t.Warn(warning.Advisory(warning.Detour, "not every round trip can be measured, because the pods don't start: %v", err))
 		}
 	}
 	clusters, err = t.openAll(ctx, options)
@@ -80,7 +80,7 @@ func (t *Target) AskToMeasure(ctx context.Context, unasked []discover.Cluster) (
 		return false, ctx.Err()
 	}
 	if err := t.findBuilds(ctx, unasked); err != nil {
-		t.Warn(warning.Advisory("not every round trip can be measured: %v", err))
+		t.Warn(warning.Advisory(warning.Detour, "not every round trip can be measured: %v", err))
 		return false, nil
 	}
 	s := t.accessScreen("measuring every round trip needs temporary pods")

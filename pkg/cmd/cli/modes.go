@@ -218,7 +218,7 @@ func (s *Session) Leave(modes ...Mode) error {
 }
 
 func (s *Session) warnOf(u unused) {
-	s.Warn(warning.Advisory("%s %s ignored: %s", u.list(), u.number("is", "are"), u.reason()))
+	s.Warn(warning.Advisory(warning.Chosen, "%s %s ignored: %s", u.list(), u.number("is", "are"), u.reason()))
 }
 
 func (u unused) list() string {

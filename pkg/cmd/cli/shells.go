@@ -85,7 +85,7 @@ func (s *PodShells) Ask(ctx context.Context, k *connect.Kubernetes, c discover.C
 	var nodes, images []string
 	for _, pod := range c.Pods {
 		if !pod.NodeReady {
-			s.Session.Warn(warning.Advisory("node %s is not ready, so no pod can run there; use SSH instead, with a login such as root@{node}: %s",
+			s.Session.Warn(warning.Advisory(warning.State, "node %s is not ready, so no pod can run there; use SSH instead, with a login such as root@{node}: %s",
 				pod.Node, rerun.Set("--ssh", rerun.Login)))
 			continue
 		}
@@ -127,6 +127,6 @@ func (s *PodShells) announce(namespace string, nodes, images []string, allowed b
 // Close deletes the pods, even if ctx has ended. No shell may be in use.
 func (s *PodShells) Close(ctx context.Context) {
 	for _, err := range node.Each(slices.Collect(maps.Values(s.shells)), func(_ int, shell *relay.Shell) error { return shell.Close(ctx) }) {
-		s.Session.Warn(warning.Advisory("a temporary pod could not be deleted, and ends within an hour: %v", err))
+		s.Session.Warn(warning.Advisory(warning.Leftover, "a temporary pod could not be deleted, and ends within an hour: %v", err))
 	}
 }

@@ -42,7 +42,7 @@ func runWarned(t *testing.T, output string, said []warning.Warning, result rende
 }
 
 func TestAShortfallDecidesTheExitCodeAndStandsInJSON(t *testing.T) {
-	slow, lost := []warning.Warning{warning.Advisory("it is slow")}, []warning.Warning{warning.Shortfall("%s is left out", "b.yaml")}
+	slow, lost := []warning.Warning{warning.Advisory(warning.State, "it is slow")}, []warning.Warning{warning.Shortfall("%s is left out", "b.yaml")}
 	object := func(r warnedResult) render.Object { return render.Object{Kind: "Try", Value: r} }
 	for name, test := range map[string]struct {
 		said   []warning.Warning

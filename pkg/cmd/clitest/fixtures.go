@@ -21,7 +21,7 @@ func KubeadmPlan() restore.Plan {
 			Contents: etcd.Contents{Revision: 184467, Keys: 4711, Kubernetes: true},
 		},
 		Members: targets, Build: targets, Token: "kubectl-etcd-1", Bump: restore.DefaultBump, NewRevision: 1000184467,
-		Warnings: []warning.Warning{warning.Advisory("the snapshot holds an alarm: NOSPACE")}, DiskBytes: 3 * 47395667,
+		Warnings: []warning.Warning{warning.Advisory(warning.State, "the snapshot holds an alarm: NOSPACE")}, DiskBytes: 3 * 47395667,
 	}
 }
 

@@ -81,7 +81,7 @@ func (o *healthOptions) replayFile() (err error) {
 	}
 	o.Noticef("note: recorded at %s%s; its fixes are for that cluster and time", render.Time(r.At), placeOf(r))
 	if skipped != "" {
-		o.Warn(warning.Advisory("version %.40q has recorded facts that this program doesn't judge, such as %q", r.Program, skipped))
+		o.Warn(warning.Advisory(warning.Detour, "version %.40q has recorded facts that this program doesn't judge, such as %q", r.Program, skipped))
 	}
 	return o.report(r)
 }

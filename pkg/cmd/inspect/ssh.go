@@ -112,7 +112,7 @@ func (v *visitor) add(pods []discover.Pod) {
 func (v *visitor) close(ctx context.Context) {
 	for i, err := range parallel.Map(v.nodes, func(n *visited) error { return n.copy.Remove(ctx) }) {
 		if err != nil {
-			v.Warn(warning.Advisory("a copy of this program is left on %s: %v", v.nodes[i].target.Name, err))
+			v.Warn(warning.Advisory(warning.Leftover, "a copy of this program is left on %s: %v", v.nodes[i].target.Name, err))
 		}
 	}
 }

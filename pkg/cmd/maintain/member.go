@@ -250,7 +250,8 @@ func (o *memberChange) join(c *connect.Cluster, done *membership, node string) {
 	}
 	done.Environment, done.Promote = j.Environment(), j.Promote
 	if !plainYAML.MatchString(j.InitialCluster) {
-		o.Warn(warning.Advisory("a member's name or peer URL has unusual characters, so no steps for the manifest are printed; check them: %s", hint.SeeMembers))
+		o.Warn(warning.Advisory(warning.Next, "a member's name or peer URL has unusual characters, so no steps for the manifest are printed; check them: %s",
+			hint.SeeMembers))
 		return
 	}
 	if done.system = collect.System(c); done.system.Known() {

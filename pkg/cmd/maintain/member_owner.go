@@ -71,7 +71,7 @@ func (o *memberChange) unasked(ctx context.Context, err error) error {
 		return err
 	}
 	if !nodesShowHealth {
-		o.Warn(warning.Advisory("the members were not asked, so check first that the others are healthy (%s)", etcd.Shorten(err)))
+		o.Warn(warning.Advisory(warning.Cost, "the members were not asked, so check first that the others are healthy (%s)", etcd.Shorten(err)))
 	}
 	return o.leaveToOwner(system, o.found, plan)
 }

@@ -75,7 +75,7 @@ func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (er
 		return cmp.Or(failed, err)
 	}
 	if failed != nil {
-		o.Warn(warning.Advisory("%v", failed))
+		o.Warn(warning.Advisory(warning.State, "%v", failed))
 	}
 	done := &replacement{Cluster: c.Name, Namespace: c.Namespace, machines: engine.Machines}
 	done.Plan, err = engine.Plan(ctx, o.guard.Marked(overview))

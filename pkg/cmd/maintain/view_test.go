@@ -148,7 +148,8 @@ func TestAlarmScreens(t *testing.T) {
 }
 
 func TestIdleCompactionEndsWithItsResult(t *testing.T) {
-	plan := maintain.CompactPlan{Revision: 5, Compacted: 7, Head: 9, Idle: true, Warnings: []warning.Warning{warning.Advisory("etcd stays read-only")}}
+	plan := maintain.CompactPlan{Revision: 5, Compacted: 7, Head: 9, Idle: true, Warnings: []warning.Warning{warning.Advisory(warning.State,
+		"etcd stays read-only")}}
 	want := "warning: etcd stays read-only\nok: nothing to compact: the history before revision 5 is deleted already\n"
 	if got := piped(t, false, viewCompaction, compaction{Plan: plan}); got != want {
 		t.Errorf("got\n%s", got)

@@ -12,7 +12,7 @@ import (
 
 func TestAnUndeleteWithAShortfallIsIncomplete(t *testing.T) {
 	for want, said := range map[undelete.Verdict]warning.Warning{
-		undelete.OK: warning.Advisory("it was slow"), undelete.Incomplete: warning.Shortfall("changes may be missing"),
+		undelete.OK: warning.Advisory(warning.State, "it was slow"), undelete.Incomplete: warning.Shortfall("changes may be missing"),
 	} {
 		s, out, _ := clitest.NewSession(nil)
 		o := &undeleteOptions{}

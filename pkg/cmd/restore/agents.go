@@ -14,7 +14,7 @@ import (
 // choose the cluster.
 func viewAgents(s *render.Screen, gaps []recover.AgentGap, way []string) {
 	for _, gap := range gaps {
-		cli.ViewWarning(s, warning.Advisory("%s", gap.Problem))
+		cli.ViewWarning(s, warning.Advisory(warning.State, "%s", gap.Problem))
 		if gap.Install == nil {
 			s.Note(gap.Fix, render.Plain)
 			continue

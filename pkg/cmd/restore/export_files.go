@@ -101,7 +101,7 @@ func (o *exportOptions) exportFiles(ctx context.Context) (err error) {
 		r.Warnings = append(r.Warnings, warning.Shortfall("skipped %s: %v", etcd.Count(len(passed), "newer version"), passed[0]))
 	}
 	for _, lacking := range set.Lacks() {
-		r.Warnings = append(r.Warnings, warning.Advisory("a rebuild also needs %s", lacking.String()))
+		r.Warnings = append(r.Warnings, warning.Advisory(warning.Next, "a rebuild also needs %s", lacking.String()))
 	}
 	return o.Print(render.Object{Kind: "NodeFiles", Name: filepath.Base(o.tar), Value: r}, func(s *render.Screen) {
 		s.Header(a.Location())

@@ -100,7 +100,7 @@ func (o *recoverOptions) finish(result recover.Result, err error) error {
 			s.Note("see whether it works: "+hint.SeeStatus.With(o.HintFlags), render.Plain)
 		})
 	case result.Proof == nil: // the node that was to test it is gone
-		o.Warn(warning.Advisory("the nodes have finished, but no test of the result was seen; check it: %s", hint.SeeStatus))
+		o.Warn(warning.Advisory(warning.Verdict, "the nodes have finished, but no test of the result was seen; check it: %s", hint.SeeStatus))
 		return cmp.Or[error](o.printOutcome("untested", func(*render.Screen) {}), cli.ExitWith(cli.ExitFindings))
 	case result.KeepsOldData:
 		return o.printProof(result.Proof, o.wayBack())

@@ -177,7 +177,7 @@ func (o *recoverOptions) viewCost(s *render.Screen, p shownPlan) {
 		s.Finding(render.Warn, "", "The nodes of "+strings.Join(o.Lost, ", ")+" must be switched off, and stay so.")
 	}
 	if p.unseen {
-		cli.ViewWarning(s, warning.Advisory("the other members may have confirmed writes that this data lacks; those are lost"))
+		cli.ViewWarning(s, warning.Advisory(warning.Cost, "the other members may have confirmed writes that this data lacks; those are lost"))
 	}
 	switch {
 	case o.Back:

@@ -124,20 +124,20 @@ func viewSize(s *render.Screen, size int64, quota restore.Quota) {
 		s.Fact("size", "about "+quota.Describe(size))
 	}
 	if quota.From != "" && quota.Tight(size) {
-		cli.ViewWarning(s, warning.Advisory("etcd will soon be full; raise --quota-backend-bytes to %d", restore.QuotaNeeded(size)))
+		cli.ViewWarning(s, warning.Advisory(warning.Cost, "etcd will soon be full; raise --quota-backend-bytes to %d", restore.QuotaNeeded(size)))
 	}
 }
 
 // viewReview shows what a user should know about a backup before it is restored.
 func viewReview(s *render.Screen, r *recover.Review, flags command.Flags) {
 	if r.Foreign {
-		cli.ViewWarning(s, warning.Advisory("check that this backup is from this cluster: it names another certificate authority"))
+		cli.ViewWarning(s, warning.Advisory(warning.Cost, "check that this backup is from this cluster: it names another certificate authority"))
 	}
 	cli.ViewWarnings(s, r.Cautions)
 	if len(r.Deleting) == 0 {
 		return
 	}
-	cli.ViewWarning(s, warning.Advisory("in this backup, Kubernetes is deleting %s, and will go on. To prevent that, restore an earlier state.",
+	cli.ViewWarning(s, warning.Advisory(warning.Cost, "in this backup, Kubernetes is deleting %s, and will go on. To prevent that, restore an earlier state.",
 		firstNames(r.Deleting)))
 	if r.Before > 0 {
 		s.Command(rerun.Set("--to-revision", rerun.From(&r.Before)).Without("--latest", "--at").With(flags))

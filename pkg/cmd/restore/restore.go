@@ -339,7 +339,8 @@ func (o *restoreOptions) steps(ctx context.Context, plan *restore.Plan, found ru
 	case owned, found.origin.Known(), found.unrecognised, !contents.Kubernetes, contents.Partial && layout == nil:
 		return nil
 	case collect.LogsApart(found.cluster) && (layout == nil || layout.LogDir == ""):
-		o.Warn(warning.Advisory("no steps are shown, because it is not clear where the nodes keep etcd's --wal-dir; replace the log there with member/wal, too"))
+		o.Warn(warning.Advisory(warning.Next,
+			"no steps are shown, because it is not clear where the nodes keep etcd's --wal-dir; replace the log there with member/wal, too"))
 		return nil
 	case layout == nil:
 		layout = &restore.StepOptions{}

@@ -51,7 +51,7 @@ func (c *Cluster) Plan(ctx context.Context, overview etcd.Overview) (Plan, error
 		return plan, err
 	}
 	for _, name := range c.Strangers {
-		plan.Warnings = append(plan.Warnings, warning.Advisory("%s runs as another cluster; what was written there is lost to this one", name))
+		plan.Warnings = append(plan.Warnings, warning.Advisory(warning.Cost, "%s runs as another cluster; what was written there is lost to this one", name))
 	}
 	if len(plan.Steps) > 0 {
 		refusals, warnings := maintain.CheckLock(ctx, c.Sources, c.Timeout)

@@ -40,7 +40,7 @@ func UnknownCA(o Origin) []warning.Warning {
 		return nil
 	}
 	return []warning.Warning{
-		warning.Advisory("check that %s is from this cluster: its CA was not compared, because its ConfigMap kube-root-ca.crt can't be read", o.name()),
+		warning.Advisory(warning.Cost, "check that %s is from this cluster: its CA was not compared, because its ConfigMap kube-root-ca.crt can't be read", o.name()),
 	}
 }
 

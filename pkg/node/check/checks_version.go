@@ -122,15 +122,16 @@ func (v Versions) Other() (found []Obstacle, older bool) {
 func (v Versions) Warnings() []warning.Warning {
 	want, server := checksMinorOf(v.Origin.Version), v.apiServer()
 	if image := v.Host.Image(node.APIServer); want == 0 && image != "" && image != v.then(node.APIServer) { // k3s has no image
-		return []warning.Warning{warning.Advisory("can't tell which version of Kubernetes %s is from; check that it has the minor version of %s",
+		return []warning.Warning{warning.Advisory(warning.Cost, "can't tell which version of Kubernetes %s is from; check that it has the minor version of %s",
 			v.Origin.name(), image)}
 	}
 	if want != 0 && server == 0 {
-		return []warning.Warning{warning.Advisory("can't tell the version of %s from its image; check that it is %s, as in %s",
+		return []warning.Warning{warning.Advisory(warning.Cost, "can't tell the version of %s from its image; check that it is %s, as in %s",
 			node.APIServer, want, v.Origin.name())}
 	}
 	if nodes := v.newerKubelets(max(want, server)); nodes != "" && want != 0 {
-		return []warning.Warning{warning.Advisory("the kubelet of %s was last seen with a newer version than %s; after the recovery, downgrade it and restart it",
+		return []warning.Warning{warning.Advisory(warning.Next,
+			"the kubelet of %s was last seen with a newer version than %s; after the recovery, downgrade it and restart it",
 			nodes, max(want, server))}
 	}
 	return nil

@@ -139,6 +139,6 @@ func (a archive) snapshot(ctx context.Context, m Moment, dir string, r *Restorab
 		return err
 	}
 	// Damage after the restore point does not prevent the restore.
-	a.warn(warning.Advisory("can't list the changes that the restore undoes: %v; the restore itself goes on", err))
+	a.warn(warning.Advisory(warning.Detour, "can't list the changes that the restore undoes: %v; the restore itself goes on", err))
 	return nil
 }

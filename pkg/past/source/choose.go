@@ -62,7 +62,7 @@ func (l *lineage) newest() (*store.Contents, error) {
 		switch why := l.aside[c]; {
 		case why == "":
 			if c != end && slices.Contains(l.line, c) && ended(c).Sub(began(end)) > stillWrites && restored(c, end) {
-				l.spec.warn(warning.Advisory("timeline %s is the newest, but the etcd before it went on until %s, or a clock was wrong; to read that one, "+
+				l.spec.warn(warning.Advisory(warning.State, "timeline %s is the newest, but the etcd before it went on until %s, or a clock was wrong; to read that one, "+
 					"add --timeline %s", end.Timeline.ID, stamp(ended(c)), c.Timeline.ID))
 			}
 		case why != givenUp && why != unplaced && (ahead > stillWrites || follows && why != copied && !copies[c.Timeline.ID]):

@@ -51,7 +51,8 @@ func (d dataDir) readDatabase(ctx context.Context, read func(*snapshot.Database)
 	if err != nil {
 		return f.failed(err)
 	}
-	d.warn(warning.Advisory("only the database in %s is read: it has no checksum, and the newest writes may be only in its write-ahead log", d.path))
+	d.warn(warning.Advisory(warning.Chosen, "only the database in %s is read: it has no checksum, and the newest writes may be only in its write-ahead log",
+		d.path))
 	db, err := snapshot.OpenDatabase(ctx, opened, info.Size())
 	if err == nil {
 		err = read(db)

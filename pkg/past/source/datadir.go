@@ -41,7 +41,8 @@ func (d dataDir) open(ctx context.Context, m Moment) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.warn(warning.Advisory("only the database in %s is read: it has no checksum, and the newest writes may be only in its write-ahead log", d.path))
+	d.warn(warning.Advisory(warning.Chosen, "only the database in %s is read: it has no checksum, and the newest writes may be only in its write-ahead log",
+		d.path))
 	return d.stateOf(ctx, records, records.Close, m)
 }
 

@@ -49,7 +49,7 @@ func Index(ctx context.Context, s Spec, writer store.Keys, repair bool) (all []I
 		}
 		c = opened.SinceProtected(c)
 		for _, cause := range c.Damaged {
-			s.warn(warning.Advisory("left out: %v", cause))
+			s.warn(warning.Advisory(warning.Detour, "left out: %v", cause))
 		}
 		if writer.Signer == nil && slices.ContainsFunc(c.Bases, func(b store.Base) bool { return b.Signed }) {
 			return all, ErrNoSigner

@@ -128,7 +128,7 @@ func OpenArchive(ctx context.Context, s Spec) (_ *Opened, err error) {
 // CreateBucket opens the location of s.Archive for a writer, and creates it if it is a folder that doesn't exist.
 func CreateBucket(ctx context.Context, s Spec) (*store.Bucket, error) {
 	s.Archive.access.OnShared = func(err error) {
-		s.warn(warning.Advisory("%v; check that the options of its mount keep other users from reading the archive", err))
+		s.warn(warning.Advisory(warning.State, "%v; check that the options of its mount keep other users from reading the archive", err))
 	}
 	return s.Archive.openBucket(ctx, true)
 }

@@ -63,7 +63,7 @@ func PlanArchive(ctx context.Context, s Spec, m Moment) (*Plan, error) {
 		p.Newest, p.NewestTime = t.end().Latest()
 	}
 	if base := p.Chain.Base; base.Info.Doubtful {
-		p.spec.warn(warning.Advisory("the base of revision %d is doubtful, and no other leads here: %s may have lacked data, or had wrong data; "+
+		p.spec.warn(warning.Advisory(warning.Cost, "the base of revision %d is doubtful, and no other leads here: %s may have lacked data, or had wrong data; "+
 			"an earlier moment may avoid it", base.Info.Last, base.Info.Member))
 	}
 	return p, nil
@@ -206,7 +206,7 @@ func (p *Plan) WithBase(ctx context.Context, read func() error) error {
 		if !errors.Is(damage, store.ErrDamaged) {
 			return err
 		}
-		p.spec.warn(warning.Advisory("%v; another full backup is used instead; check the archive: %s", damage, seeDamage))
+		p.spec.warn(warning.Advisory(warning.Detour, "%v; another full backup is used instead; check the archive: %s", damage, seeDamage))
 		p.Chain, p.Bytes = other.Chain, other.Bytes
 	}
 }

@@ -60,7 +60,8 @@ func (l *lineage) genuine(ctx context.Context, listed *store.Contents) (*store.C
 		return nil, err
 	}
 	if planted := len(listed.Segments) - len(c.Segments); planted > 0 {
-		l.spec.warn(warning.Advisory("ignored %s of the archive: damaged, of another cluster, or not signed by a trusted writer; check the archive: %s",
+		l.spec.warn(warning.Advisory(warning.State,
+			"ignored %s of the archive: damaged, of another cluster, or not signed by a trusted writer; check the archive: %s",
 			etcd.Count(planted, "segment"), seeDamage))
 	}
 	return c, nil
@@ -120,7 +121,7 @@ func (l *lineage) checkDamage(ctx context.Context, chosen *store.Contents) error
 		if n > 1 {
 			more = fmt.Sprintf(" (and %d more)", n-1)
 		}
-		a.warn(warning.Advisory("%v%s; check the archive: %s", chosen.Damaged[0], more, seeDamage))
+		a.warn(warning.Advisory(warning.State, "%v%s; check the archive: %s", chosen.Damaged[0], more, seeDamage))
 	}
 	if a.Archive.Timeline != "" || chosen != l.end() {
 		return nil
@@ -136,7 +137,7 @@ func (l *lineage) checkDamage(ctx context.Context, chosen *store.Contents) error
 		if trace, ok := beyond(ctx, c); ok && trace.Lost && sameCluster && c.Timeline.Damage == nil {
 			return &LostTimelineError{Lost: c.Timeline.ID, Older: chosen.Timeline.ID}
 		}
-		a.warn(warning.Advisory("timeline %s may be newer, but has no full backup that can be used; check the archive: %s", c.Timeline.ID, seeDamage))
+		a.warn(warning.Advisory(warning.State, "timeline %s may be newer, but has no full backup that can be used; check the archive: %s", c.Timeline.ID, seeDamage))
 	}
 	return nil
 }
@@ -153,7 +154,8 @@ func (a archive) checkNewest(ctx context.Context, c *store.Contents, m Moment) e
 	case trace.Lost:
 		a.warn(warning.Shortfall("revision %d is not the newest state: %s, but can't be used; check the archive: %s", latest, trace, seeDamage))
 	default:
-		a.warn(warning.Advisory("revision %d is not the newest state: %s, but is incomplete or can't be used; check the archive: %s", latest, trace, seeDamage))
+		a.warn(warning.Advisory(warning.State, "revision %d is not the newest state: %s, but is incomplete or can't be used; check the archive: %s",
+			latest, trace, seeDamage))
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func (f file) unpack(ctx context.Context, dir string) (*unpacked, error) {
 			return durable.NewScratch(dir)
 		},
 		OnUnread: func() {
-			f.warn(warning.Advisory("%s goes on for very long after its first snapshot, and the rest is not read", f.path))
+			f.warn(warning.Advisory(warning.State, "%s goes on for very long after its first snapshot, and the rest is not read", f.path))
 		},
 	})
 	if err != nil {
@@ -92,12 +92,13 @@ func (f file) failed(err error) error {
 // bareWarning is for a database without a sha256 that fits.
 func (f file) bareWarning(u *unpacked) warning.Warning {
 	if u.changed {
-		return warning.Advisory("%s has a wrong sha256, and is read anyway: its pages are sound, but a changed value can't be noticed", f.path)
+		return warning.Advisory(warning.Chosen, "%s has a wrong sha256, and is read anyway: its pages are sound, but a changed value can't be noticed", f.path)
 	}
 	if u.member != "" {
-		return warning.Advisory("%s has a whole data directory, and only its database is read; for the newest writes, unpack it and restore that folder", f.path)
+		return warning.Advisory(warning.Chosen,
+			"%s has a whole data directory, and only its database is read; for the newest writes, unpack it and restore that folder", f.path)
 	}
-	return warning.Advisory("%s is a database without a checksum: a changed value can't be noticed, "+
+	return warning.Advisory(warning.Chosen, "%s is a database without a checksum: a changed value can't be noticed, "+
 		"and the newest writes may be only in its member's write-ahead log", f.path)
 }
 

@@ -80,7 +80,7 @@ func warningsOfName(ctx context.Context, p Plan, lookUp func(context.Context, st
 	if _, err := lookUp(ctx, host); err == nil {
 		return nil
 	}
-	return []warning.Warning{warning.Advisory("the machine could not resolve %s, which its kube-proxy needs; unless DNS is to have that name, "+
+	return []warning.Warning{warning.Advisory(warning.Next, "the machine could not resolve %s, which its kube-proxy needs; unless DNS is to have that name, "+
 		"write \"%s %[1]s\" into /etc/hosts there and on every other node", host, cmp.Or(p.Endpoint.Virtual, p.Address))}
 }
 

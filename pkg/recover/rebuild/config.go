@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const flagsFile = nodefiles.KubeletFlags
@@ -147,12 +148,12 @@ func (p *Plan) kubeletFlags(o *old) (flags []argument) {
 		switch {
 		case slices.Contains([]string{"hostname-override", "container-runtime-endpoint", "image-service-endpoint", "pod-infra-container-image"}, name): // kubeadm sets them
 		case !plainFlag.MatchString(word):
-			p.warn("the kubelet doesn't get its old flag %q, which is not plain text; add it to %s afterwards", word, flagsFile)
+			p.warn(warning.Next, "the kubelet doesn't get its old flag %q, which is not plain text; add it to %s afterwards", word, flagsFile)
 		case name == "provider-id":
-			p.warn("the kubelet doesn't get the old machine's --provider-id; if your cloud needs one, add it to %s afterwards", flagsFile)
+			p.warn(warning.Next, "the kubelet doesn't get the old machine's --provider-id; if your cloud needs one, add it to %s afterwards", flagsFile)
 		case name == "node-ip" && !slices.Contains(strings.Split(value, ","), p.Address):
 			if flags = append(flags, argument{name, p.moveHost(value)}); strings.Contains(value, ",") {
-				p.warn("the old kubelet had two addresses in --node-ip; add the machine's second one to %s afterwards", flagsFile)
+				p.warn(warning.Next, "the old kubelet had two addresses in --node-ip; add the machine's second one to %s afterwards", flagsFile)
 			}
 		case name == "address":
 			flags = append(flags, argument{name, p.moveHost(value)})

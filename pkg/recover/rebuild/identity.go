@@ -16,6 +16,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // chooseIdentity chooses the node's name, address and container runtime.
@@ -127,7 +128,7 @@ func (p *Plan) chooseSocket(m Survey, o *old, given string) error {
 		}
 		return nil
 	case len(m.Sockets) == 0: // kubeadm takes containerd's
-		p.warn("no container runtime was found on the machine; start it, or name its socket with --cri-socket")
+		p.warn(warning.Next, "no container runtime was found on the machine; start it, or name its socket with --cri-socket")
 		return nil
 	case len(m.Sockets) == 1:
 		p.Socket = m.Sockets[0]

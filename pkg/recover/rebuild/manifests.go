@@ -22,6 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const manifestsDir = nodecheck.Kubernetes + "/manifests"
@@ -180,7 +181,8 @@ func (p *Plan) raiseQuota(pod *corev1.Pod, size int64) {
 	default:
 		c.Command = append(c.Command, "--"+flag+"="+needed)
 	}
-	p.warn("the backup fills etcd's quota, so the manifest gets --%s=%s (%s); set that in kubeadm-config too", flag, needed, etcd.Size(restore.QuotaNeeded(size)))
+	p.warn(warning.Cost, "the backup fills etcd's quota, so the manifest gets --%s=%s (%s); set that in kubeadm-config too",
+		flag, needed, etcd.Size(restore.QuotaNeeded(size)))
 }
 
 func (p *Plan) moveAPIServer(pod *corev1.Pod, o *old) error {
@@ -200,7 +202,7 @@ func (p *Plan) moveAPIServer(pod *corev1.Pod, o *old) error {
 		case !gone:
 			kept = append(kept, override)
 		case resource == "events", resource == "leases": // they are written anew
-			p.warn("the separate etcd for %s is not rebuilt, so the API server stores them in the main one", resource)
+			p.warn(warning.Cost, "the separate etcd for %s is not rebuilt, so the API server stores them in the main one", resource)
 		default:
 			return refuse("restore that etcd elsewhere; then change --etcd-servers-overrides in a copy of the node files, and pass it with --node-files",
 				"the API server keeps %s in another etcd of the old nodes, which is not in this backup", resource)

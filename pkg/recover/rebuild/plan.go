@@ -114,8 +114,8 @@ func (p *Plan) continues(r Request) bool {
 	return digest([]byte(r.backup)) == p.Backup && cmp.Or(r.Name, p.Node) == p.Node && address.Unmap().String() == p.Address
 }
 
-func (p *Plan) warn(format string, values ...any) {
-	p.Warnings = append(p.Warnings, warning.Advisory(format, values...))
+func (p *Plan) warn(reason warning.Reason, format string, values ...any) {
+	p.Warnings = append(p.Warnings, warning.Advisory(reason, format, values...))
 }
 
 // old is the control plane of the backup.
@@ -220,20 +220,21 @@ func newPlan(m Survey, b *Backup, r Request) (*Plan, error) {
 	}
 	p := &Plan{Backup: digest([]byte(r.backup)), Revision: b.Revision, Version: o.Version, NodeFiles: *b.Fit.Chosen, order: &order{}}
 	for _, caveat := range b.Fit.Caveats {
-		p.warn("%s", caveat)
+		p.warn(warning.Cost, "%s", caveat)
 	}
 	if err := checkVersions(m, o.Version); err != nil {
 		return nil, err
 	}
 	if m.ahead.Abs() > clockLimit {
-		p.warn("the machine's clock differs from this computer's by %s; if it is wrong, set it first, or its new certificates won't be valid", m.ahead.Abs().Round(time.Minute))
+		p.warn(warning.Cost, "the machine's clock differs from this computer's by %s; if it is wrong, set it first, or its new certificates won't be valid",
+			m.ahead.Abs().Round(time.Minute))
 	}
 	if shown := b.Deleting[:min(len(b.Deleting), 10)]; len(shown) > 0 {
 		names := strings.Join(shown, ", ")
 		if more := len(b.Deleting) - len(shown); more > 0 {
 			names += fmt.Sprintf(" and %d more", more)
 		}
-		p.warn("in this backup, Kubernetes is deleting %s, and will go on; to prevent that, rebuild from an earlier state", names)
+		p.warn(warning.Cost, "in this backup, Kubernetes is deleting %s, and will go on; to prevent that, rebuild from an earlier state", names)
 	}
 	if err := p.chooseIdentity(m, o, r); err != nil {
 		return nil, err

@@ -69,7 +69,7 @@ func (p Plan) Idle() bool { return len(p.Steps) == 0 && !p.Kubeadm && !p.Disarm 
 func (a *Apply) Plan(ctx context.Context) (plan Plan, err error) {
 	// The lock of a killed command lasts as long as its node may restart the member, and restart it again.
 	a.lock = &lock.Lock{Members: a.Members, Work: lock.Restart, Longer: 2 * a.GiveUpAfter, Timeout: a.Timeout,
-		Notice: func(text string) { a.Warn(warning.Advisory("%s", text)) }}
+		Notice: func(text string) { a.Warn(warning.Advisory(warning.Detour, "%s", text)) }}
 	nodes := a.Nodes
 	nodes.Hold = a.lock.Hold
 	overview, refusal := a.admit(ctx)
@@ -83,7 +83,7 @@ func (a *Apply) Plan(ctx context.Context) (plan Plan, err error) {
 		a.Notice("going on with an interrupted run, which sets " + unfinished.Describe())
 		plan.Flags = unfinished
 	case unfinished != nil:
-		a.Warn(warning.Advisory("an interrupted run is given up, so only some members may have %s", unfinished.Describe()))
+		a.Warn(warning.Advisory(warning.Cost, "an interrupted run is given up, so only some members may have %s", unfinished.Describe()))
 	case len(a.Given) == 0 && !nodes.Full:
 		a.lock.Release(ctx) // measuring may ask for pods
 		plan.Flags, err = a.Suggest(ctx)
@@ -102,7 +102,8 @@ func (a *Apply) Plan(ctx context.Context) (plan Plan, err error) {
 		return plan, refusal
 	}
 	if len(a.Given) > 0 && shortensTimeout(nodes.Nodes, plan.Flags) {
-		a.Warn(warning.Advisory("this shortens the election timeout, and the network was not measured. Below ten round trips, the members may keep electing leaders"))
+		a.Warn(warning.Advisory(warning.Cost,
+			"this shortens the election timeout, and the network was not measured. Below ten round trips, the members may keep electing leaders"))
 	}
 	plan.Saved = plan.Flags
 	if len(a.Given) == 0 { // only the user may choose a flag that breaks a later upgrade

@@ -30,10 +30,10 @@ func GiveWay(ctx context.Context, n *nodecheck.Node, notice func(command.Text)) 
 	job, err := loadJob()
 	if job.running() {
 		err = job.abort(ctx, machineOf(n))
-		notice(command.Textf("%s", warning.AdvisoryLine("a restart by tune --apply was not finished: %s", job.outcome())))
+		notice(command.Textf("%s", warning.AdvisoryLine(warning.State, "a restart by tune --apply was not finished: %s", job.outcome())))
 	}
 	if err != nil {
-		notice(command.Textf("%s", warning.AdvisoryLine("the next tune --apply may fail on this node: %v", err)))
+		notice(command.Textf("%s", warning.AdvisoryLine(warning.State, "the next tune --apply may fail on this node: %v", err)))
 	}
 	return release
 }

@@ -73,7 +73,7 @@ func tuneRisks(name string, o etcd.Overview, flags, goal Flags) (risks []warning
 	}
 	for _, item := range tune.Advise(tune.Facts{Members: []tune.Member{member}}, tune.Options{}).Items {
 		if goal.has(item.Flag) && (item.Level == tune.LevelWarning || item.Level == tune.LevelCritical) {
-			risks = append(risks, warning.Advisory("tune will rate %s as %s: %s", Flags{item.Flag: goal[item.Flag]}.Describe(), item.Level, item.Reason))
+			risks = append(risks, warning.Advisory(warning.Cost, "tune will rate %s as %s: %s", Flags{item.Flag: goal[item.Flag]}.Describe(), item.Level, item.Reason))
 		}
 	}
 	return risks
@@ -89,7 +89,7 @@ func accessRisks(flags Flags) (risks []warning.Warning) {
 			continue
 		}
 		for _, finding := range append([]string{r.Summary}, r.Evidence...) {
-			risks = append(risks, warning.Advisory("health will report: %s", finding))
+			risks = append(risks, warning.Advisory(warning.Cost, "health will report: %s", finding))
 		}
 	}
 	return risks
