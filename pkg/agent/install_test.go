@@ -26,6 +26,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/heartbeat"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -46,7 +47,7 @@ type site struct {
 
 func newSite(t *testing.T, objects ...runtime.Object) *site {
 	s := &site{t: t, client: fake.NewClientset(objects...), proof: agent.Proof{Outcome: agent.Passed}}
-	s.Installer = agent.Installer{Client: s.client, Dial: s.dial, Step: func(string) {}, Notice: func(string) {}}
+	s.Installer = agent.Installer{Client: s.client, Dial: s.dial, Step: func(string) {}, Notice: func(warning.Warning) {}}
 	for _, name := range []string{"a", "b"} {
 		s.Nodes = append(s.Nodes, agent.Node{Name: name, Ready: true, EtcdReady: true, Shell: s.shell})
 	}

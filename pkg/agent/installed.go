@@ -16,6 +16,7 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 var (
@@ -49,7 +50,7 @@ type Installer struct {
 	// Step is told what is done or waited for, again at each poll. It may be called from several goroutines.
 	Step func(text string)
 	// Notice is told what goes otherwise than planned.
-	Notice func(text string)
+	Notice func(warning.Warning)
 }
 
 const (

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 var (
@@ -179,7 +180,7 @@ func (in *Installer) awaitAgents(ctx context.Context, p *Plan, set *appsv1.Daemo
 				if err := in.needFolder(ctx, p, next.node); errors.Is(err, errNoFolder) {
 					return err
 				} else if err != nil {
-					in.Notice(err.Error())
+					in.Notice(warning.Note(warning.Detour, "%s", err.Error()))
 				}
 			}
 			// The DaemonSet's controller replaces no pod while another node's is not ready.

@@ -73,7 +73,8 @@ func (a *attempt) doubts(ctx context.Context) []warning.Warning {
 			"%s: %v, so this snapshot replaces and deletes nothing; if the members are only slow, raise --timeout",
 			name, a.doubt))
 	case a.unknown != nil:
-		a.options.OnEvent(Event{Source: name, Note: "note: the data of " + name + " was not compared with the others': " + etcd.Shorten(a.unknown)})
+		note := warning.Note(warning.Detour, "the data of %s was not compared with the others': %s", name, etcd.Shorten(a.unknown))
+		a.options.OnEvent(Event{Source: name, Note: note.Line()})
 	}
 	return doubts
 }

@@ -34,7 +34,7 @@ type FileJob struct {
 	// because of it, now or later.
 	Begin func(path string, replaces []string) error
 	// Notice gets notes from before the snapshot.
-	Notice func(string)
+	Notice func(warning.Warning)
 }
 
 // mostJobs is how many jobs may begin in the same second and folder, as those of several nodes on one share do.

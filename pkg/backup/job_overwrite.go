@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // checkOverwrite refuses to replace a cluster's snapshot with one of another cluster, or of an etcd that has lost its data.
@@ -76,7 +77,7 @@ func (j FileJob) recipientsWithCluster(ctx context.Context) []age.Recipient {
 	}
 	id, err := Identify(ctx, sourcesFrom(j.Sources, j.From), j.ClusterUID)
 	if err != nil {
-		j.Notice("it is not known which cluster this is, so a later --overwrite can't check that: " + etcd.Shorten(err))
+		j.Notice(warning.Note(warning.Detour, "it is not known which cluster this is, so a later --overwrite can't check that: %s", etcd.Shorten(err)))
 	} else if id.KubeSystemUID != "" {
 		keys[0] = withCluster(keys[0], id.KubeSystemUID)
 	}

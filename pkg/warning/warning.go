@@ -1,5 +1,5 @@
 // Package warning gives every warning a type, which decides the exit code. The warnings of a cron job are never read, so
-// only an [Advisory] may end with 0. If a result would be wrong, or data lost or leaked, refuse instead of warning.
+// only an [Advisory] or a [Note] may end with 0. If a result would be wrong, or data lost or leaked, refuse instead of warning.
 package warning
 
 import (
@@ -12,12 +12,19 @@ import (
 type Warning struct {
 	text      command.Text
 	shortfall bool
+	note      bool
 }
 
 // Advisory returns a warning after which the result is still all that was asked for. The reason makes the caller say
 // why, and is not printed. The other arguments are those of [command.Textf].
 func Advisory(_ Reason, format string, values ...any) Warning {
 	return Warning{text: command.Textf(format, values...)}
+}
+
+// Note is an [Advisory] with a quieter label, for what is usual but changes what the reader does. A doubt about the result
+// is a [Shortfall].
+func Note(_ Reason, format string, values ...any) Warning {
+	return Warning{text: command.Textf(format, values...), note: true}
 }
 
 // Shortfall returns a warning that the result is less than was asked for. The command goes on, and then exits with 1.
@@ -27,8 +34,19 @@ func Shortfall(format string, values ...any) Warning {
 
 // AdvisoryLine returns an [Advisory] with its label, for a stream of notices that are only text, such as a node's log.
 func AdvisoryLine(reason Reason, format string, values ...any) string {
-	return "warning: " + Advisory(reason, format, values...).String()
+	return Advisory(reason, format, values...).Line()
 }
+
+// Line returns the message after its label.
+func (w Warning) Line() string {
+	if w.note {
+		return "note: " + w.String()
+	}
+	return "warning: " + w.String()
+}
+
+// IsNote reports whether w is a [Note].
+func (w Warning) IsNote() bool { return w.note }
 
 // IsShortfall reports whether w is a [Shortfall].
 func (w Warning) IsShortfall() bool { return w.shortfall }
@@ -53,7 +71,7 @@ func (w Warning) MarshalText() ([]byte, error) { return w.text.MarshalText() }
 
 // UnmarshalText reads an [Advisory]. A shortfall belongs to the run that has found it, and must not be stored or sent.
 func (w *Warning) UnmarshalText(text []byte) error {
-	w.shortfall = false
+	w.shortfall, w.note = false, false
 	return w.text.UnmarshalText(text)
 }
 

@@ -39,11 +39,10 @@ type Options struct {
 	// NodeFiles are checked in place of the archive's. They may be nil.
 	NodeFiles []rebuild.Candidate
 
-	Now    func() time.Time
-	Log    *slog.Logger
-	Warn   func(warning.Warning)
-	Notice func(string)
-	Step   func(string) // gets what is being done from now on
+	Now  func() time.Time
+	Log  *slog.Logger
+	Warn func(warning.Warning)
+	Step func(string) // gets what is being done from now on
 }
 
 // SealedError means that a deep check lacks the private key.
@@ -123,7 +122,7 @@ func (o Options) readTimeline(ctx context.Context, a *store.Archive, c *store.Co
 	last, _ := c.Latest()
 	note := store.Verified{At: o.Now().UTC(), Opened: v.Opened, Deep: t.IsCompared(), Last: last, Faults: len(v.Faults)}
 	if err := a.NoteVerified(ctx, id, note); err != nil {
-		o.Notice(fmt.Sprintf("the result could not be recorded in the archive; nothing to do: %v", err))
+		o.Warn(warning.Note(warning.Detour, "the result could not be recorded in the archive; nothing to do: %v", err))
 	}
 	return t, nil
 }

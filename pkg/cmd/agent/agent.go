@@ -210,7 +210,7 @@ func agentsCluster(ctx context.Context, t *cli.Target) (discover.Cluster, *conne
 		return discover.Cluster{}, nil, err
 	}
 	for _, note := range k.Notes {
-		t.Noticef("note: %s", note)
+		t.Warn(warning.Note(warning.State, "%s", note))
 	}
 	return cluster, k, nil
 }
@@ -290,17 +290,19 @@ func (o *agentOptions) readNodes(ctx context.Context, c discover.Cluster, k *con
 	switch others := slices.DeleteFunc(slices.Clone(nodes.Except), func(node string) bool { return slices.Contains(unlike, node) }); {
 	case len(others) == 0 || o.node != "":
 	case plain:
-		o.Noticef("note: control plane nodes without an API server are left out: %s. Run this again if one gets an API server", strings.Join(others, ", "))
+		o.Warn(warning.Note(warning.Cost, "control plane nodes without an API server are left out: %s. Run this again if one gets an API server",
+			strings.Join(others, ", ")))
 	default:
-		o.Noticef("note: control plane nodes without a member of etcd are left out: %s. Run this again if one gets a member", strings.Join(others, ", "))
+		o.Warn(warning.Note(warning.Cost, "control plane nodes without a member of etcd are left out: %s. Run this again if one gets a member",
+			strings.Join(others, ", ")))
 	}
 	for _, pod := range agent.Hosts(c) {
 		if agent.LacksRole(c, pod) && o.node == "" {
-			o.Noticef("note: %s is left out, because it has none of the roles control-plane, master and etcd", pod.Node)
+			o.Warn(warning.Note(warning.Cost, "%s is left out, because it has none of the roles control-plane, master and etcd", pod.Node))
 		}
 	}
 	if _, own := agent.MemberEndpoints(c.Pods); !own && !plain {
-		o.Noticef("note: the members have no loopback address in common, so the pods get each member's address. Run this again if one changes")
+		o.Warn(warning.Note(warning.Cost, "the members have no loopback address in common, so the pods get each member's address. Run this again if one changes"))
 	}
 	return nodes
 }

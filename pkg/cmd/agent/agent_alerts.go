@@ -58,7 +58,7 @@ func (o *manifestOptions) runAlerts(ctx context.Context, args []string) error {
 // takeAlertSettings fills in what the rules depend on. installed is nil if there are no agents yet.
 func (o *agentOptions) takeAlertSettings(installed *corev1.PodSpec) error {
 	if installed == nil {
-		o.Noticef("note: no agent is installed. Give it --metrics, and the same --archive-name, --every and --prove-every as here")
+		o.Warn(warning.Note(warning.Next, "no agent is installed. Give it --metrics, and the same --archive-name, --every and --prove-every as here"))
 		return nil
 	}
 	for _, name := range []string{"--archive-name", "--archive-etcd", "--every", "--prove-every"} {

@@ -33,8 +33,7 @@ type agentFiles struct {
 
 	value  string // of the pods' --store-node-files: true, false, or empty if nobody has decided
 	mounts []agent.FileMount
-	// notice or warning says why the files are not stored, unless the user has asked for that.
-	notice  command.Text
+	// warning says why the files are not stored, unless the user has asked for that.
 	warning warning.Warning
 }
 
@@ -115,7 +114,7 @@ func (f *agentFiles) choose(cluster discover.Cluster, installed *corev1.PodSpec,
 		f.value = was
 	case !collect.HasNodeFiles(cluster), cluster.Owner.Managed && was == "":
 	case plain:
-		f.notice = command.Textf("note: the node files are stored only encrypted, so this backup can't rebuild lost machines")
+		f.warning = warning.Note(warning.Chosen, "the node files are stored only encrypted, so this backup can't rebuild lost machines")
 	case installed != nil && was == "":
 		f.warning = warning.Advisory(warning.Cost, "the installed agents don't store the cluster's keys, so the backup can't rebuild lost machines; "+
 			"store them, or end this warning with --store-node-files=false: %s", rerun.Add("--store-node-files").Without("--yes"))
@@ -134,9 +133,6 @@ func (o *agentOptions) completeFiles(ctx context.Context, cluster discover.Clust
 	}
 	if err := f.checkRecipients(); err != nil { // now with those of the installed agents
 		return err
-	}
-	if !f.notice.IsZero() {
-		o.Noticef("%s", o.LeadOut(f.notice))
 	}
 	if !f.warning.IsZero() {
 		o.Warn(f.warning)

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 func TestNodeFilesAreChosen(t *testing.T) {
@@ -38,8 +39,8 @@ func TestNodeFilesAreChosen(t *testing.T) {
 		},
 		{cluster: kubeadm, installed: on + " --node-files-recipient age1old", flags: off, args: off + " --node-files-recipient age1old"},
 		{cluster: kubeadm, installed: off + " --node-files-recipient age1old", flags: on, args: on + " --node-files-recipient age1old"},
-		{cluster: kubeadm, plain: true, says: "note: "},
-		{cluster: kubeadm, plain: true, installed: on, says: "note: "},
+		{cluster: kubeadm, plain: true, says: "stored only encrypted"},
+		{cluster: kubeadm, plain: true, installed: on, says: "stored only encrypted"},
 		{cluster: kubeadm, plain: true, flags: on, says: "needs an encrypted archive"},
 		{cluster: kubeadm, plain: true, flags: "--node-files-recipient age1new", says: "needs an encrypted archive"},
 		{cluster: events},
@@ -62,7 +63,7 @@ func TestNodeFilesAreChosen(t *testing.T) {
 			installed = &corev1.PodSpec{Containers: []corev1.Container{{Args: strings.Fields(test.installed)}}}
 		}
 		err := f.choose(test.cluster, installed, test.plain)
-		args, says := f.args(), f.notice.String()+f.warning.String()
+		args, says := f.args(), f.warning.String()
 		if err != nil {
 			args, says = nil, err.Error()
 		}

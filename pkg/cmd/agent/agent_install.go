@@ -19,6 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const installExample = `  # Back up continuously into a bucket, with the keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
@@ -163,7 +164,7 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 	result, err := site.Install(ctx, plan)
 	if err != nil {
 		if ctx.Err() != nil {
-			o.Noticef("note: the nodes may already have the program, and agents may run. Run this again to finish")
+			o.Warn(warning.Note(warning.Verdict, "the nodes may already have the program, and agents may run. Run this again to finish"))
 		}
 		return site.explain(err, o.HintFlags)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const defaultKeyFile = "archive-key.txt"
@@ -201,7 +202,7 @@ func (k archiveKey) addLocation(s *cli.Session) {
 			if k.archive.Writer != "" {
 				flags += " --trusted-writer " + command.Quote(k.archive.Writer)
 			}
-			s.Noticef("note: the archive's location was not added to %s: %v; keep this with the key: %s", path, err, flags)
+			s.Warn(warning.Note(warning.Next, "the archive's location was not added to %s: %v; keep this with the key: %s", path, err, flags))
 		} else {
 			s.Noticef("added the archive's location to %s; update your copies of that file", path)
 		}

@@ -137,10 +137,10 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 		return err
 	}
 	if o.files.on() {
-		o.Noticef("note: the agents store the keys and manifests that a rebuild needs: %s", o.files.price())
+		o.Warn(warning.Note(warning.Cost, "the agents store the keys and manifests that a rebuild needs: %s", o.files.price()))
 	}
 	if keep := toKeep(cluster); keep != "" {
-		o.Noticef("note: %s", keep)
+		o.Warn(warning.Note(warning.Next, "%s", keep))
 	}
 	options, _, err := o.options(ctx, cluster, k)
 	if err != nil {
@@ -158,7 +158,7 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 			"mount storage from another machine there on all nodes and add --shared-folder, or use --archive s3://BUCKET/PREFIX", options.Node))
 	}
 	if options.Folder != "" {
-		o.Noticef("note: an agent starts only if the folder %s exists on its node: create it there", options.Folder)
+		o.Warn(warning.Note(warning.Next, "an agent starts only if the folder %s exists on its node: create it there", options.Folder))
 	}
 	if profile, _ := agent.StoreProfile(o.place); profile != "" {
 		o.Warn(warning.Advisory(warning.Cost, "the agents don't get the profile %s: put its keys and its endpoint into the Secret of --env-from", profile))

@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // keepRecipients adds the given keys to those of the installed agents. A key goes only with --drop-recipient. installed is
@@ -25,7 +26,7 @@ func (o *agentOptions) keepRecipients(installed corev1.PodSpec) error {
 	had, dropped := agent.Flags(installed, "--recipient"), keysOf(o.dropped)
 	o.files.dropped = dropped
 	for _, key := range withoutKeys(dropped, slices.Concat(had, agent.Flags(installed, "--node-files-recipient"))) {
-		o.Noticef("note: nothing to drop, because no installed agent encrypts for %s", key)
+		o.Warn(warning.Note(warning.State, "nothing to drop, because no installed agent encrypts for %s", key))
 	}
 	if len(o.Recipients) == 0 && !o.flags.Changed("no-encryption") {
 		o.NoEncryption = hasSwitch(installed, "--no-encryption")

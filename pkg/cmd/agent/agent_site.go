@@ -127,7 +127,7 @@ func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) 
 	site := &agentSite{k: k, cluster: cluster, shells: cli.PodShells{Session: o.Session, Image: o.HelperImage}}
 	site.Installer = agent.Installer{
 		Client: withApps{k.Client, k.Apps}, Dial: k.DialPod,
-		Step: newSteps(o.Session), Notice: func(text string) { o.Noticef("note: %s", text) },
+		Step: newSteps(o.Session), Notice: o.Warn,
 	}
 	for _, pod := range agent.Hosts(cluster) {
 		if agent.LacksRole(cluster, pod) || slices.ContainsFunc(site.Nodes, func(n agent.Node) bool { return n.Name == pod.Node }) {

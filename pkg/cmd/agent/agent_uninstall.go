@@ -72,7 +72,7 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 	}
 	if plan.Left, err = site.Uninstall(ctx, site.installed); err != nil {
 		if ctx.Err() != nil {
-			o.Noticef("note: the backup may have stopped. Run this again to finish, or start the backup again with agent install")
+			o.Warn(warning.Note(warning.Verdict, "the backup may have stopped. Run this again to finish, or start the backup again with agent install"))
 		}
 		return site.explain(err, o.HintFlags)
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const backupExample = `  # Write a snapshot into this folder, named etcd-<cluster>-<UTC time>.db
@@ -175,7 +176,7 @@ func (o *Options) run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	for _, note := range c.Notes {
-		o.Noticef("note: %s", note)
+		o.Warn(warning.Note(warning.State, "%s", note))
 	}
 	sources, err := backupSources(c)
 	if err != nil {

@@ -253,7 +253,7 @@ func (o *Options) ArchiveIdentity(ctx context.Context, etcdName string, k *conne
 		return id, "", command.WithHint(fmt.Errorf("read the namespace kube-system, whose UID tells clusters apart: %w", err),
 			"choose a name for the archive: %s", rerun.Set("--archive-name", rerun.ArchiveName))
 	case err != nil:
-		o.Noticef("note: the namespace kube-system can't be read, so only etcd's own IDs identify this cluster; nothing to do")
+		o.Warn(warning.Note(warning.Detour, "the namespace kube-system can't be read, so only etcd's own IDs identify this cluster; nothing to do"))
 		return id, o.uid, nil
 	case id.Name == "":
 		id.Name = archiveFolder(kubeClusterName(o.Session), uid)

@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // completeFile checks the flags for a snapshot file.
@@ -31,7 +32,7 @@ func (o *Options) completeFile() (err error) {
 			"name a file in it; or change to that folder, and let the command name the file: %s", rerun.Without("--file", o.file))
 	}
 	if o.Getenv(cli.SignKeyEnv) != "" {
-		o.Noticef("note: %s is only for archives, so this snapshot is not signed", cli.SignKeyEnv)
+		o.Warn(warning.Note(warning.Chosen, "%s is only for archives, so this snapshot is not signed", cli.SignKeyEnv))
 	}
 	if err := o.completeRate(); err != nil {
 		return err
@@ -67,7 +68,7 @@ func (o *Options) fileJob(c *connect.Cluster, sources []etcd.Source) backup.File
 	job := backup.FileJob{
 		Options: o.snapshotOptions(c), Sources: sources, Etcd: c.Name, Keep: o.Keep.Rules, ClusterUID: o.uid, Now: o.Now,
 		Begin:  func(path string, replaces []string) error { return o.beginFile(c.Name, path, replaces) },
-		Notice: func(text string) { o.Noticef("note: %s", text) },
+		Notice: o.Warn,
 	}
 	job.Overwrite, job.Recipients, job.Rate = o.overwrite, o.Writer.Recipients, o.RateBytes
 	job.OnEvent = o.snapshotProgress("checking the snapshot")

@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // listedSnapshots is how many snapshots are listed without -o wide.
@@ -38,7 +39,7 @@ func (o *backupsOptions) snapshotsInstead(ctx context.Context, to *source.Agent,
 	case set.Distro == "":
 		return failure
 	case err != nil:
-		o.Noticef("note: %s", collect.WhyNot("the snapshots of "+set.Maker(), err))
+		o.Warn(warning.Note(warning.Verdict, "%s", collect.WhyNot("the snapshots of "+set.Maker(), err)))
 		return failure
 	case len(set.Snapshots) == 0:
 		return noSnapshots(set, "there is no agent, and ")

@@ -22,6 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const tailExample = `  # Show changes as they happen
@@ -166,8 +167,8 @@ func (o *tailOptions) archived(ctx context.Context) error {
 func (o *tailOptions) noteUnmatched() {
 	_, knownLater := o.prefixes.Parse(o.unmatched)
 	if o.unmatched != "" && (knownLater || len(o.prefixes) == 0) {
-		o.Noticef("%s", command.Textf("note: keys such as %q were not matched; if they are Kubernetes' objects, name their prefix: %s",
-			o.unmatched, rerun.Set("--etcd-prefix", rerun.Prefix)).With(o.HintFlags))
+		o.Warn(warning.Shortfall("keys such as %q were not matched; if they are Kubernetes' objects, name their prefix: %s",
+			o.unmatched, rerun.Set("--etcd-prefix", rerun.Prefix)))
 	}
 }
 

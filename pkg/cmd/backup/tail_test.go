@@ -77,6 +77,9 @@ func TestTailWithAnotherPrefix(t *testing.T) {
 			}
 		}
 		o.noteUnmatched()
+		if missed := prefix == ""; (len(s.Shortfalls()) > 0) != missed {
+			t.Errorf("prefix %q: the shortfalls are %v", prefix, s.Shortfalls())
+		}
 		if strings.Count(out.String(), "pods shop/") != want || strings.Contains(errOut.String(), "--etcd-prefix KEY-PREFIX") != (prefix == "") {
 			t.Errorf("prefix %q:\n%s%s", prefix, out, errOut)
 		}

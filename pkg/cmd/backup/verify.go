@@ -126,7 +126,7 @@ func (o *verifyOptions) run(ctx context.Context) error {
 	}
 	options := verify.Options{
 		Deep: o.deep, ScratchDir: o.scratch, NodeFiles: given,
-		Now: o.now, Log: o.Log, Warn: o.Warn, Notice: func(text string) { o.Noticef("note: %s", text) },
+		Now: o.now, Log: o.Log, Warn: o.Warn,
 		Step: func(text string) { o.Stepf("%s", text) },
 	}
 	if o.file != "" {

@@ -35,8 +35,12 @@ func ViewWarnings(s *render.Screen, warnings []warning.Warning) {
 	}
 }
 
-// ViewWarning shows a warning as a part of a plan or a result.
+// ViewWarning shows a warning or a note as a part of a plan or a result.
 func ViewWarning(s *render.Screen, w warning.Warning) {
+	if w.IsNote() {
+		s.Notice(w.Line())
+		return
+	}
 	s.Warning(w.String())
 }
 

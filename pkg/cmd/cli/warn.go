@@ -8,12 +8,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// Warn prints a warning on stderr. After a shortfall, the command can't exit with 0.
+// Warn prints a warning or a note on stderr. After a shortfall, the command can't exit with 0.
 func (s *Session) Warn(w warning.Warning) {
 	w = w.With(s.HintFlags)
 	s.Heed(w)
 	screen := s.ScreenOn(s.ErrOut)
-	screen.Warning(w.String())
+	ViewWarning(screen, w)
 	_ = screen.Flush() // like Noticef
 }
 
