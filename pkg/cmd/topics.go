@@ -9,6 +9,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/docs"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // topics are the pages that the program contains, because in an emergency there may be no network. Each has its file's name.
@@ -43,7 +44,7 @@ func newTopic(s *cli.Session, name, short string) *cobra.Command {
 		if n, err := strconv.Atoi(part); err == nil && n >= 1 && n <= len(parts) {
 			page = parts[n-1]
 		} else if part != "all" {
-			defer s.Noticef("note: there is no part %q, so this is the whole page", part)
+			defer s.Warn(warning.Note(warning.Detour, "there is no part %q, so this is the whole page", part))
 		}
 		cli.WritePage(screen, page, names)
 		_ = screen.Flush()

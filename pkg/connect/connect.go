@@ -25,6 +25,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/hashes"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Options describe which clusters to open, and how.
@@ -76,7 +77,7 @@ type Options struct {
 	// Announce says that pods start, or that a node's key is read. It is optional, as are Notice and Wait.
 	Announce func(text string)
 	// Notice says what is not as usual, such as a member that can't be asked.
-	Notice func(text string)
+	Notice func(warning.Warning)
 	// Wait says what is waited for, until done is called.
 	Wait   func(text string) (done func())
 	Logger *slog.Logger // may be nil
@@ -113,7 +114,7 @@ type Cluster struct {
 	refused      refusals
 	others       *others // nil unless it was opened by Endpoints
 	closeRelays  []func() error
-	notice       func(string)
+	notice       func(warning.Warning)
 }
 
 // Open opens all clusters that options describe. A member that can't be opened stays in the list with
@@ -243,7 +244,7 @@ func (c *Cluster) Close() error {
 	left := parallel.Map(c.closeRelays, func(closeRelay func() error) error { return closeRelay() })
 	for _, err := range left {
 		if err != nil {
-			c.notice("note: a temporary pod could not be deleted; it stops within a minute: " + err.Error())
+			c.notice(warning.Note(warning.Leftover, "a temporary pod could not be deleted; it stops within a minute: %s", err.Error()))
 		}
 	}
 	return errors.Join(errs...)

@@ -181,7 +181,7 @@ func (c *Cluster) checkMember(ctx context.Context, i int, timeout time.Duration)
 		return verdict.Unknown != nil, cmp.Or(verdict.Agreement.Err(), verdict.Err())
 	}
 	if verdict.Agreement == etcd.Disputed && c.notice != nil && !c.saidDisputed.Swap(true) {
-		c.notice(warning.AdvisoryLine(warning.Detour, "the members have different data, and no majority agrees; this reads %s", c.Members[i].Name))
+		c.notice(warning.Advisory(warning.Detour, "the members have different data, and no majority agrees; this reads %s", c.Members[i].Name))
 	}
 	return false, nil
 }
@@ -208,7 +208,7 @@ func (c *Cluster) compareHashes(ctx context.Context, i int, timeout time.Duratio
 		return verdict
 	}
 	if normal := verdict.Unknown != nil && verdict.Err() == nil; normal && c.WritesBack && c.notice != nil {
-		c.notice("note: the data of " + key.member + " was not compared with the others': " + etcd.Shorten(verdict.Unknown))
+		c.notice(warning.Note(warning.Detour, "the data of %s was not compared with the others': %s", key.member, etcd.Shorten(verdict.Unknown)))
 	}
 	if c.compared == nil {
 		c.compared = map[comparison]hashes.Verdict{}

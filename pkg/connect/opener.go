@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // opener does the work of Open. Tests replace its funcs.
@@ -40,7 +41,7 @@ func newOpener(options Options) *opener {
 		options.Logger = slog.New(slog.DiscardHandler)
 	}
 	if options.Notice == nil {
-		options.Notice = func(string) {}
+		options.Notice = func(warning.Warning) {}
 	}
 	if options.Announce == nil {
 		options.Announce = func(string) {}

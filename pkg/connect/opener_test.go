@@ -18,6 +18,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/test/certs"
 )
 
@@ -60,8 +61,8 @@ func (o *opener) openOne(t *testing.T) (*Cluster, error) {
 // notices collects the notices and announcements of o.
 func notices(o *opener) *strings.Builder {
 	var said strings.Builder
-	o.Notice = func(text string) { said.WriteString(text + "\n") }
-	o.Announce = o.Notice
+	o.Announce = func(text string) { said.WriteString(text + "\n") }
+	o.Notice = func(w warning.Warning) { said.WriteString(w.Line() + "\n") }
 	return &said
 }
 

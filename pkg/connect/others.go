@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // probeLimit is how long an address may take to answer if the command can do without it.
@@ -58,7 +59,7 @@ func (o *others) find(ctx context.Context) {
 	_, list, err := etcd.AnyMembers(ctx, o.cluster.Sources(), o.timeout)
 	proxy := errors.Is(err, etcd.ErrProxy)
 	if proxy && len(given) > 1 { // balanced names a single one
-		o.cluster.notice("note: an endpoint" + isProxy)
+		o.cluster.notice(warning.Note(warning.State, "an endpoint"+isProxy))
 	}
 	if o.complete = proxy || err == nil && covers(given, list, o.options); o.complete || err != nil {
 		return
@@ -87,7 +88,8 @@ func (o *others) find(ctx context.Context) {
 	o.complete, o.tried = len(answered) == len(list), time.Now()
 	if 2*len(answered) <= len(list) && !o.said && ctx.Err() == nil {
 		o.said = true
-		o.cluster.notice("note: most members don't answer, at --endpoints or at their client URLs, so the data is not compared with theirs" + ifSlow)
+		o.cluster.notice(warning.Note(warning.Detour,
+			"most members don't answer, at --endpoints or at their client URLs, so the data is not compared with theirs"+ifSlow))
 	}
 }
 
@@ -125,7 +127,7 @@ func identify(ctx context.Context, members []*Member, timeout time.Duration) []e
 func (c *Cluster) balanced(ctx context.Context, u *url.URL, options etcd.Options, timeout time.Duration) bool {
 	first, list, err := c.Members[0].list(ctx, probeTime(timeout))
 	if errors.Is(err, etcd.ErrProxy) {
-		c.notice("note: " + c.Members[0].Name + isProxy)
+		c.notice(warning.Note(warning.State, "%s"+isProxy, c.Members[0].Name))
 	}
 	listers := 0
 	for _, m := range list {
@@ -158,10 +160,11 @@ func (c *Cluster) bypass(ctx context.Context, options etcd.Options, timeout time
 		return slices.ContainsFunc(list, func(listed etcd.Member) bool { return listed.ID == id })
 	}
 	if err != nil || !slices.ContainsFunc(identify(ctx, members, timeout), answers) {
-		c.notice("note: " + balancer.Name + " is a load balancer, and the members don't answer at their client URLs, so only one of them is asked" + ifSlow)
+		c.notice(warning.Note(warning.State,
+			"%s is a load balancer, and the members don't answer at their client URLs, so only one of them is asked"+ifSlow, balancer.Name))
 		return closeMembers(members)
 	}
-	c.notice("note: " + balancer.Name + " is a load balancer, so the members are asked at their client URLs")
+	c.notice(warning.Note(warning.Detour, "%s is a load balancer, so the members are asked at their client URLs", balancer.Name))
 	c.Members = members
 	return balancer.Client.Close()
 }

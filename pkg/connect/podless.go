@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // openPodless opens a cluster whose members have no pods, through a relay in the network of each of its client nodes.
@@ -44,7 +45,7 @@ func (o *opener) openPodless(ctx context.Context, k *Kubernetes, cluster discove
 		c.closeRelays = nil // startRelays has closed them
 		w.relays = o.relaysInAgents(ctx, k, c, places, "--cacert", "--cert", "--key")
 		if len(w.relays) > 0 {
-			o.Notice("note: etcd is full, so no pod can start; the backup agents' pods are used instead")
+			o.Notice(warning.Note(warning.Detour, "etcd is full, so no pod can start; the backup agents' pods are used instead"))
 			err = nil
 		}
 	}
@@ -53,7 +54,7 @@ func (o *opener) openPodless(ctx context.Context, k *Kubernetes, cluster discove
 	}
 	for _, r := range w.relays {
 		if r.err != nil {
-			o.Notice(fmt.Sprintf("note: no relay runs on %s, so nothing is measured from there: %s", r.place.Node, etcd.Shorten(r.err)))
+			o.Notice(warning.Note(warning.State, "no relay runs on %s, so nothing is measured from there: %s", r.place.Node, etcd.Shorten(r.err)))
 		}
 	}
 	c.Pods = slices.Clone(c.Pods) // they are completed

@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // followList makes the members of a cluster without pods those of etcd's own list. Kubernetes may omit a member, or know
@@ -40,7 +41,8 @@ func (c *Cluster) followList(ctx context.Context, w ways, timeout time.Duration)
 	answers := answersOf(ctx, slices.Concat(doubtful, opened), timeout)
 	members, hidden := chooseMembers(list, known, added, doubtful, answers)
 	if hidden {
-		c.notice("note: the members don't answer at their client URLs, so only " + members[0].Name + " is asked, which may be a load balancer" + ifSlow)
+		c.notice(warning.Note(warning.State,
+			"the members don't answer at their client URLs, so only %s is asked, which may be a load balancer"+ifSlow, members[0].Name))
 	}
 	_ = closeMembers(slices.DeleteFunc(slices.Concat(c.Members, opened), func(m *Member) bool { return slices.Contains(members, m) })) // they were only asked
 	c.Members, c.Pods = members, nil

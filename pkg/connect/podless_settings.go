@@ -3,7 +3,6 @@ package connect
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"sync"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // settingsLimit is how long a node's settings may take. A pod that mounts a missing file never starts.
@@ -55,7 +55,7 @@ func (o *opener) addSettings(ctx context.Context, k *Kubernetes, c *Cluster, w w
 	reading.Wait()
 	for i, err := range errs {
 		if err != nil {
-			o.Notice(fmt.Sprintf("note: %s of %s was not read, so its settings are not known: %s", file, c.Members[i].Name, etcd.Shorten(err)))
+			o.Notice(warning.Note(warning.State, "%s of %s was not read, so its settings are not known: %s", file, c.Members[i].Name, etcd.Shorten(err)))
 		}
 	}
 }

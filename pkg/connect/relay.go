@@ -19,6 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // startedRelay is implemented by *relay.Relay, and by fakes in tests.
@@ -82,7 +83,7 @@ func (o *opener) startRelays(ctx context.Context, k *Kubernetes, c *Cluster, pod
 		}
 		program.Prepare()
 		if o.RelayImage != "" {
-			o.Notice("note: the relay's image can't be pulled, so " + copiesProgram)
+			o.Notice(warning.Note(warning.Detour, "the relay's image can't be pulled, so %s", copiesProgram))
 		}
 		return program, nil
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // MemberRun configures ChangeMembers. A duration of 0 means its default.
@@ -24,7 +25,7 @@ type MemberRun struct {
 	// OnEvent receives the progress; it may be nil.
 	OnEvent func(MemberEvent)
 	// OnNotice receives the safeguards that the run has to do without; it may be nil.
-	OnNotice func(string)
+	OnNotice func(warning.Warning)
 }
 
 // MemberEvent reports the progress of a plan.
@@ -96,7 +97,7 @@ func (c *memberChange) notify(i int, done bool, text string) {
 
 func (c *memberChange) notice(text string) {
 	if c.OnNotice != nil {
-		c.OnNotice(text)
+		c.OnNotice(warning.Note(warning.Detour, "%s", text))
 	}
 }
 

@@ -30,7 +30,7 @@ type ProgramFinder struct {
 	// Agree asks the user before a build. Without it, the answer is no.
 	Agree func(ctx context.Context, question string) (bool, error)
 	// Notice says that the nodes may get another version.
-	Notice func(string)
+	Notice func(warning.Warning)
 	// Wait says what is waited for, until done is called.
 	Wait func(text string) (done func())
 }
@@ -116,7 +116,7 @@ type search struct {
 
 func (f ProgramFinder) newSearch(file string) (s search, err error) {
 	if f.Notice == nil {
-		f.Notice = func(string) {}
+		f.Notice = func(warning.Warning) {}
 	}
 	if f.Wait == nil {
 		f.Wait = func(string) func() { return func() {} }
@@ -164,9 +164,9 @@ func (s search) find(ctx context.Context, n need) (*build, error) {
 	case b == nil:
 		return s.offerToBuild(ctx, missing)
 	case !s.sameVersion(b):
-		s.Notice(warning.AdvisoryLine(warning.Chosen, "%s; the nodes get that file, because --program or KUBECTL_ETCD_PROGRAM names it", s.otherVersion(b)))
+		s.Notice(warning.Advisory(warning.Chosen, "%s; the nodes get that file, because --program or KUBECTL_ETCD_PROGRAM names it", s.otherVersion(b)))
 	case b.sha256 != s.own.sha256 && !namesOneSource(s.Version) && !namesOneSource(s.own.info.Main.Version):
-		s.Notice("note: the nodes get " + b.file + "; its version doesn't show whether it has the same source as this program")
+		s.Notice(warning.Note(warning.State, "the nodes get %s; its version doesn't show whether it has the same source as this program", b.file))
 	}
 	return b, nil
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -83,7 +84,7 @@ func TestReleaseServesMixedNodes(t *testing.T) {
 	mac := folder(t, map[string][]byte{"store/kubectl-etcd": fake("", "v2.0.0"), "store/linux-amd64-kubectl-etcd.gz": amd, "store/linux-arm64-kubectl-etcd.gz": arm})
 	link := filepath.Join(t.TempDir(), "kubectl-etcd")
 	must(t, os.Symlink(filepath.Join(mac, "store/kubectl-etcd"), link))
-	finder := node.ProgramFinder{Version: "v2.0.0", Self: link, Notice: func(text string) { t.Errorf("it says %q", text) }}
+	finder := node.ProgramFinder{Version: "v2.0.0", Self: link, Notice: func(w warning.Warning) { t.Errorf("it says %q", w) }}
 	load := func(pods []discover.Pod) *node.Binary {
 		program, err := finder.LoadForPod(t.Context(), "", pods)
 		must(t, err)
@@ -132,7 +133,7 @@ func TestWhichBuildIsUsed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, said, pods := folder(t, c.files), "", podsOn("arm64")
-			finder := node.ProgramFinder{Version: "v2.0.0", Self: filepath.Join(dir, "kubectl-etcd"), Notice: func(text string) { said += text }}
+			finder := node.ProgramFinder{Version: "v2.0.0", Self: filepath.Join(dir, "kubectl-etcd"), Notice: func(w warning.Warning) { said += w.Line() }}
 			if c.version != "" {
 				finder.Version = c.version
 			}
@@ -200,7 +201,7 @@ func TestAfterGoInstall(t *testing.T) {
 	dir := folder(t, map[string][]byte{"tool": own, "linux_" + runtime.GOARCH + "/kubectl-etcd": old, "stamped": stamped})
 	asked, agrees, said := 0, false, ""
 	finder := node.ProgramFinder{
-		Version: "v1.2.0", Self: filepath.Join(dir, "tool"), Cache: t.TempDir(), Notice: func(text string) { said += text },
+		Version: "v1.2.0", Self: filepath.Join(dir, "tool"), Cache: t.TempDir(), Notice: func(w warning.Warning) { said += w.Line() },
 		Agree: func(context.Context, string) (bool, error) { asked++; return agrees, nil },
 	}
 	pods := podsOn(runtime.GOARCH, runtime.GOARCH)

@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // agentsLimit is how long the look for the agents in another state may delay a restore.
@@ -30,6 +31,13 @@ func archivedAgents(ctx context.Context, spec source.Spec, waiting func(string))
 	defer cancel()
 	waiting("looking for backup agents in the archive's newest state")
 	spec.Notice, spec.Detail, spec.Step, spec.Etcd = nil, nil, nil, nil
+	if warn := spec.Warn; warn != nil {
+		spec.Warn = func(w warning.Warning) {
+			if !w.IsNote() { // it would be about a state that is not restored
+				warn(w)
+			}
+		}
+	}
 	state, err := source.Open(ctx, spec, source.Latest(), func(state *source.State) (err error) {
 		found, err = readAgents(ctx, state, state.Prefix)
 		return err

@@ -405,6 +405,31 @@ func TestHiddenNotes(t *testing.T) {
 	}
 }
 
+// Gaps are usual. They are a shortfall only if the user has named a period, in which nothing else is found.
+func TestHiddenListWithAGap(t *testing.T) {
+	h := newHidden(t)
+	h.put("configmaps/shop/a", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "a")})
+	h.forget()
+	answer, err := h.raw.Put(h.Context(), "before", "")
+	h.must(err)
+	h.put("configmaps/shop/b", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "b")})
+	since := When{Moment: source.AtRevision(answer.Header.Revision), Typed: "then"}
+	check := func(at When, shortfall bool) {
+		t.Helper()
+		h.said, h.shortfalls = "", ""
+		list, err := List(h.Context(), h.options(Selection{Target: everything.Target, At: at}))
+		h.must(err)
+		h.must(list.Close())
+		if !strings.Contains(h.said, "has lost some changes of") || (h.shortfalls != "") != shortfall {
+			t.Errorf("since %q, with %d accidents: the shortfalls are %q in:\n%s", at.Typed, len(list.Accidents), h.shortfalls, h.said)
+		}
+	}
+	check(When{}, false)
+	check(since, true)
+	h.delete("configmaps/shop/a")
+	check(since, false)
+}
+
 // To "remove the cause" would mean to delete the claim, and with it the disk.
 func TestHiddenVolumeThatItsClaimKeeps(t *testing.T) {
 	for _, claimGoes := range []bool{false, true} {

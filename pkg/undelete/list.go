@@ -46,7 +46,7 @@ func List(ctx context.Context, o Options) (*Deletions, error) {
 	}
 	list, err := u.search(ctx, stretch)
 	u.nameUnknownMarks(ctx, list.From)
-	if u.noteGaps(list.From) {
+	if u.noteGaps(list.From, u.isUnanswered(list)) {
 		list.Partial, list.Gap = true, true
 	}
 	list.NextSteps = u.afterList(list)
@@ -103,10 +103,15 @@ func (u *undeleter) search(ctx context.Context, stretch *source.Stretch) (list *
 	}
 	lacks := stretch.Cut || stretch.Gap
 	list.Partial, list.Gap = lacks || err != nil, stretch.Gap
-	if lacks && !u.At.IsZero() && len(list.Accidents) == 0 {
+	if lacks && u.isUnanswered(list) {
 		u.User.Warn(warning.Shortfall("the archive lacks changes since %s, so it is not known whether something was deleted", u.At.Typed))
 	}
 	return list, err
+}
+
+// isUnanswered reports whether a list has no accident in a period that the user has named. A gap may hide the one they mean.
+func (u *undeleter) isUnanswered(list *Deletions) bool {
+	return !u.At.IsZero() && len(list.Accidents) == 0
 }
 
 // looksFurther reports whether a list is empty, and the user has not said how far to look.

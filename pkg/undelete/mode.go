@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Access is how an etcd was chosen.
@@ -104,9 +105,9 @@ func (u *undeleter) chooseMode(ctx context.Context) (err error) {
 		u.core, err = u.Clients.Core()
 		return err
 	case other:
-		u.notice("note: the API server is not used, because your kubeconfig is for another cluster")
+		u.User.Warn(warning.Note(warning.Detour, "the API server is not used, because your kubeconfig is for another cluster"))
 	default:
-		u.notice("note: the API server is not used, and %s: %s", uncompared, etcd.Shorten(owns))
+		u.User.Warn(warning.Note(warning.Detour, "the API server is not used, and %s: %s", uncompared, etcd.Shorten(owns)))
 	}
 	// Nothing else that was found through that API server counts either.
 	u.Access, u.OtherEtcds, u.Spec.Agent = ByAddress, nil, nil

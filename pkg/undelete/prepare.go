@@ -152,7 +152,7 @@ func (u *undeleter) narrowed() bool {
 func (u *undeleter) complete(ctx context.Context, plan *Plan) (*Plan, error) {
 	accidents := u.separateAccidents()
 	if u.narrowed() && len(plan.StillDeleted(Outcome{})) > 0 {
-		u.notice("note: some objects stay deleted; they may need others that -n or -l leaves out")
+		u.User.Warn(warning.Note(warning.Verdict, "some objects stay deleted; they may need others that -n or -l leaves out"))
 	}
 	if _, running := u.then.(Etcd); !running {
 		_, u.backupEnd, _ = u.then.Bounds(ctx) // only for a hint
@@ -181,8 +181,8 @@ func (u *undeleter) complete(ctx context.Context, plan *Plan) (*Plan, error) {
 		return nil, err
 	}
 	if u.DryRun && u.waited != nil {
-		u.noticeLine("note: " + describeObject(u.going) +
-			" is still being deleted; without --dry-run, the command waits for that, and offers to end it if it is blocked")
+		u.User.Warn(warning.Note(warning.Cost,
+			"%s is still being deleted; without --dry-run, the command waits for that, and offers to end it if it is blocked", describeObject(u.going)))
 	}
 	plan.undeleter, plan.say, plan.step, plan.Cautions = u, u.noticeLine, u.User.Step, u.cautions(plan)
 	plan.At, plan.ByRevision = cmp.Or(u.kept, u.At.Time()), u.At.Revision() > 0

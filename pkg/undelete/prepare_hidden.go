@@ -60,7 +60,7 @@ func (u *undeleter) noteHidden(ctx context.Context, plan *Plan) error {
 		}
 	}
 	if u.Several || u.Target.Selector.Labels != nil && u.At.IsZero() {
-		u.noteGaps(min(plan.kept.Revision, u.filter.Since))
+		u.noteGaps(min(plan.kept.Revision, u.filter.Since), false)
 	}
 	unread, err := u.undefined(ctx, plan)
 	for _, failure := range u.APIServer.Unread() {
@@ -145,15 +145,22 @@ func (e *Env) refresh(ctx context.Context) error {
 }
 
 // noteGaps says of which types the API server has not shown all changes after a revision, and reports whether there are any.
-func (e *Env) noteGaps(after int64) bool {
+// They are usual for busy types, so they are a shortfall only if they leave the user's question without an answer.
+func (e *Env) noteGaps(after int64, unanswered bool) bool {
 	if e.APIServer == nil {
 		return false
 	}
 	types := e.APIServer.Gaps(after)
-	if len(types) > 0 {
-		e.notice("note: the API server has lost some changes of %s, so an object that existed only briefly may be missing", SomeTypes(types))
+	const lost = "the API server has lost some changes of %s, so an object that existed only briefly may be missing"
+	switch {
+	case len(types) == 0:
+		return false
+	case unanswered:
+		e.User.Warn(warning.Shortfall(lost, SomeTypes(types)))
+	default:
+		e.User.Warn(warning.Note(warning.Scope, lost, SomeTypes(types)))
 	}
-	return len(types) > 0
+	return true
 }
 
 // SomeTypes returns the first few of some types, and how many more there are.

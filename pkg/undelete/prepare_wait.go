@@ -79,21 +79,23 @@ func (u *undeleter) nameChanges() {
 	begun := u.waiting || u.waited != nil || atRisk
 	unfinished := begun && !u.written || u.incomplete
 	if unfinished && !u.Spec.NamesBackup() {
-		u.notice("note: %s", u.keepHint())
+		u.User.Warn(warning.Note(warning.Next, "%s", u.keepHint()))
 	}
 	if u.waited == nil {
 		return
 	}
 	if retained := u.waited.Retained(); len(retained) > 0 {
-		u.noticeLine("note: these volumes are now kept if their claim is deleted (reclaim policy Retain, before Delete): " + strings.Join(retained, ", "))
+		u.User.Warn(warning.Note(warning.State, "these volumes are now kept if their claim is deleted (reclaim policy Retain, before Delete): %s",
+			strings.Join(retained, ", ")))
 	}
 	if u.written {
 		return
 	}
 	if len(u.removed) > 0 {
-		u.notice("note: to end the deletion, this command has removed %s from etcd; to bring back all that was deleted: %s", NameSome(u.removed), u.same())
+		u.User.Warn(warning.Note(warning.Next, "to end the deletion, this command has removed %s from etcd; to bring back all that was deleted: %s",
+			NameSome(u.removed), u.same()))
 	}
 	for _, o := range u.waited.Removed {
-		u.notice("note: %s was removed; bring it back: %s", o.String(), Command(o))
+		u.User.Warn(warning.Note(warning.Next, "%s was removed; bring it back: %s", o.String(), Command(o)))
 	}
 }

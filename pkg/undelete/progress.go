@@ -17,10 +17,11 @@ func (u *undeleter) report(e progress) {
 	case eventForgetting:
 		u.User.Step("waiting 15s for the garbage collector to forget the deleted owners")
 	case eventNotForgotten:
-		u.notice("note: the garbage collector may not have forgotten the deleted owners (%v); "+
-			"the objects are written anyway, and again if the garbage collector deletes them", e.Err)
+		u.User.Warn(warning.Note(warning.Detour, "the garbage collector may not have forgotten the deleted owners (%v); "+
+			"the objects are written anyway, and again if the garbage collector deletes them", e.Err))
 	case eventCollectorUnsafe:
-		u.notice("note: restart the leading kube-controller-manager soon, or its garbage collector may delete objects again (%v); %s", e.Err, HowToRestartCollector)
+		u.User.Warn(warning.Note(warning.Next, "restart the leading kube-controller-manager soon, or its garbage collector may delete objects again (%v); %s",
+			e.Err, HowToRestartCollector))
 	case eventChecking:
 		u.User.Checking()
 	case eventCollectorBusy:
@@ -29,10 +30,10 @@ func (u *undeleter) report(e progress) {
 		u.User.Detail(fmt.Sprintf("the garbage collector deleted %s again, and this command has undone that: %s",
 			etcd.Count(len(e.Objects), "object"), NameSome(e.Objects)))
 	case eventCheckedInEtcd:
-		u.notice("note: the check looks into etcd, because the API server can't show the objects: %v", e.Err)
+		u.User.Warn(warning.Note(warning.Detour, "the check looks into etcd, because the API server can't show the objects: %v", e.Err))
 	case eventUnchecked:
 		u.unchecked = true
-		u.notice("note: the check was ended early; in a minute, look for the objects with kubectl get")
+		u.User.Warn(warning.Note(warning.Verdict, "the check was ended early; in a minute, look for the objects with kubectl get"))
 	case eventTakenBack:
 		u.User.Warn(warning.Advisory(warning.Verdict, "the write of %s was taken back, because %s", NameSome(e.Objects), etcd.Shorten(e.Err)))
 	case eventCopying:

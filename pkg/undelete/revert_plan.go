@@ -93,7 +93,7 @@ func PrepareRevert(ctx context.Context, o RevertOptions) (*RevertPlan, error) {
 	case fixed != "":
 		if refusal != nil && r.now.GetKind() != "Secret" { // a policy explains itself there, but the message may repeat values
 			line, _, _ := strings.Cut(refusal.Error(), "\n")
-			r.notice("note: the API server says: %q", line)
+			r.User.Warn(warning.Note(warning.Verdict, "the API server says: %q", line))
 		}
 		return nil, command.WithHints(fmt.Errorf("%s differs only in what can't be changed back: %s; nothing was changed", r.name(), fixed), r.forTheRest(r.now))
 	case hasTakenFields(fieldManager, r.now, r.then):

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // RevertResult is what [Revert] has done. The plan's comparison says whether the object was changed.
@@ -62,7 +63,7 @@ func (r *reversion) giveBack(ctx context.Context, now *unstructured.Unstructured
 func (r *reversion) readBack(ctx context.Context, result *RevertResult) error {
 	r.User.Step("waiting a moment, to see whether a controller changes it again")
 	if err := deadline.Sleep(ctx, limitsOf(ctx).Reacted); err != nil {
-		r.notice("note: %s was changed back, but not read again", r.name())
+		r.User.Warn(warning.Note(warning.Verdict, "%s was changed back, but not read again", r.name()))
 		return err
 	}
 	now, err := r.client.Get(ctx, r.Target.Name, metav1.GetOptions{})

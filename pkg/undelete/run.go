@@ -121,7 +121,7 @@ func (u *undeleter) explainWrite(ctx context.Context, err error) error {
 	}
 	u.nameRest()
 	if ctx.Err() != nil { // the error and its hint are not shown then
-		u.notice("note: some of the objects may be back; bring back the rest: %s", u.same())
+		u.User.Warn(warning.Note(warning.Verdict, "some of the objects may be back; bring back the rest: %s", u.same()))
 	}
 	return command.WithHint(partial.Err, "bring back the rest: %s", u.same())
 }

@@ -10,6 +10,8 @@ const (
 	Chosen
 	// State means that it is about the cluster, the backup or the machine, and not about this command's result.
 	State
+	// Scope means that the result says how far it reaches, and the user has named no period or part beyond that.
+	Scope
 	// Detour means that the same result is reached in another way, or without a side check that the result doesn't claim.
 	Detour
 	// Next means that it names a step that is not this command's.

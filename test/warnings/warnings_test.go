@@ -1,4 +1,4 @@
-// Package warnings refuses warnings that have no type, because they would bypass the exit code.
+// Package warnings refuses warnings and notes that have no type, because they would bypass the exit code.
 package warnings
 
 import (
@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +21,8 @@ import (
 
 // printers are the files that put the label before a typed warning.
 var printers = []string{"pkg/warning/warning.go"}
+
+var label = regexp.MustCompile(`(?i)^\s*(warning|note):`)
 
 // findUntyped returns the position and the text of each untyped warning in the product's source below root.
 func findUntyped(root fs.FS) (found []string, err error) {
@@ -56,7 +59,7 @@ func untypedText(node ast.Node) string {
 	switch node := node.(type) {
 	case *ast.BasicLit:
 		text, _ := strconv.Unquote(node.Value) // a number has no text
-		if strings.HasPrefix(strings.ToLower(text), "warning:") {
+		if label.MatchString(text) {
 			return text
 		}
 	case *ast.Field:
@@ -88,6 +91,7 @@ func TestFindUntyped(t *testing.T) {
 		`func f() { s.Warn(warning.Advisory(warning.Detour, "it is slow")) }`: 0,
 		`type Plan struct { Warnings []warning.Warning }`:                     0,
 		`func f() { s.Noticef("warning: %v", err) }`:                          1,
+		`func f() { s.Noticef("note: " + text) }`:                             1,
 		`type Plan struct { Warnings []string }`:                              1,
 	} {
 		found, err := findUntyped(fstest.MapFS{"pkg/a/a.go": {Data: []byte("package a; " + source)}})

@@ -51,5 +51,5 @@ func viewPruned(s *render.Screen, p *backup.Pruned) {
 	default:
 		s.Note("deleted nothing; in an archive, the last day always stays", render.Plain)
 	}
-	cli.ViewNotes(s, p.Notes)
+	cli.ViewNotes(s, warning.State, p.Notes)
 }

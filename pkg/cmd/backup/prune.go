@@ -17,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const pruneExample = `  # Show what would be deleted
@@ -155,7 +156,7 @@ func viewPruning(s *render.Screen, location string, plan store.PruningPlan) {
 	for _, p := range plan.Timelines {
 		cli.ViewWarnings(s, p.Warnings)
 		if p.Note != "" {
-			cli.ViewNotes(s, []string{p.Note})
+			cli.ViewNotes(s, warning.State, []string{p.Note})
 		}
 		for _, line := range p.LeftAlone() {
 			s.Finding(render.Warn, "left alone", line)

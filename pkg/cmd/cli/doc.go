@@ -39,8 +39,8 @@
 //
 // # Warnings
 //
-// A warning is a value of pkg/warning, given to Session.Warn or printed in a result. After an Advisory, the result
-// is still all that was asked for. After a Shortfall, the command exits with 1.
+// A warning or a note is a value of pkg/warning, given to Session.Warn or printed in a result. After an Advisory or a
+// Note, the result is still all that was asked for, and the call says why. After a Shortfall, the command exits with 1.
 //
 // # Errors
 //

@@ -65,7 +65,7 @@ func (g *Guard) findings(ctx context.Context, t *Target, c *connect.Cluster, ove
 	}
 	for _, m := range seen.Members {
 		if reason := seen.Hashes[m.Source].Reason; reason != "" && needs == health.FreshHashes {
-			t.Noticef("note: the data of %s was not compared with the others' (%s)", m.Name, reason)
+			t.Warn(warning.Note(warning.Detour, "the data of %s was not compared with the others' (%s)", m.Name, reason))
 		}
 	}
 	return all

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // This part of the package writes the help of commands.
@@ -32,7 +33,7 @@ func InstallHelp(s *Session, root *cobra.Command) {
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
 		_ = show(c, len(args) == 0)
 		if _, unknown, _ := root.Find(HelpAsked(root)); len(unknown) > 0 && c.HasSubCommands() {
-			s.Noticef("note: there is no help for %q, so this is that of %s%s", unknown[0], c.CommandPath(), didYouMean(c, unknown[0]))
+			s.Warn(warning.Note(warning.Detour, "there is no help for %q, so this is that of %s%s", unknown[0], c.CommandPath(), didYouMean(c, unknown[0])))
 		}
 	})
 	root.SetUsageFunc(func(c *cobra.Command) error { return show(c, false) })

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // NodeProgram returns the file to copy to nodes, given the value of --program. It is empty if the user has named none.
@@ -29,9 +30,9 @@ func (s *Session) Builds() node.ProgramFinder {
 			}
 			return s.Confirm(ctx, question)
 		},
-		Notice: func(text string) {
-			if _, again := s.saidOfBuilds.LoadOrStore(text, true); !again { // a command may need the builds twice
-				s.Noticef("%s", text)
+		Notice: func(w warning.Warning) {
+			if _, again := s.saidOfBuilds.LoadOrStore(w.String(), true); !again { // a command may need the builds twice
+				s.Warn(w)
 			}
 		},
 		Wait: s.wait,

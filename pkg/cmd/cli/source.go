@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // SourceSpec turns the archive flags and their variables into a source. etcd is the value of --etcd.
@@ -48,7 +49,7 @@ func (s *Session) FileSpec(f ArchiveFlags, etcd, path, dataDir string) (source.S
 		return spec, Usage(err).Hint("write s3://BUCKET/NAME, https://HOST/BUCKET/NAME, gs://… or azblob://…; or download the snapshot, and name that file")
 	}
 	if path+dataDir != "" && len(spec.Archive.Trusted) > 0 {
-		s.Noticef("note: %s is only for archives, so it is not checked who wrote %s", TrustedEnv, path+dataDir)
+		s.Warn(warning.Note(warning.Chosen, "%s is only for archives, so it is not checked who wrote %s", TrustedEnv, path+dataDir))
 	}
 	return spec, nil
 }

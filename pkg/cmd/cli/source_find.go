@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // FindsArchive is the help's paragraph for a command that calls FindArchive.
@@ -80,14 +81,14 @@ func (s *Session) kubeconfigAgent() *source.Agent {
 	if err != nil {
 		s.Log.Info("can't look for the backup agent", "because", err)
 		if s.HasKubeconfig() {
-			s.Noticef("note: no agent is looked for: %v", err)
+			s.Warn(warning.Note(warning.Detour, "no agent is looked for: %v", err))
 		}
 		return nil
 	}
 	core, coreErr := coreclient.NewForConfig(config)
 	apps, appsErr := appsclient.NewForConfig(config)
 	if err := cmp.Or(coreErr, appsErr); err != nil {
-		s.Noticef("note: no agent is looked for: %v", err)
+		s.Warn(warning.Note(warning.Detour, "no agent is looked for: %v", err))
 		return nil
 	}
 	if config.ExecProvider == nil { // a login may ask at the terminal

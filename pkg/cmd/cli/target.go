@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Target holds the flags that say which etcd to use and how to reach it. Every command's options
@@ -271,7 +272,7 @@ func (t *Target) ConnectOptions() (o connect.Options, err error) {
 		Files: t.certificateFiles(), Secret: t.certSecret,
 		RelayImage: t.relayImage, HelperImage: t.HelperImage, Program: t.NodeProgram(t.Program), Builds: t.Builds(),
 		Timeout: t.Timeout, Logger: t.Log,
-		Announce: t.announce, Notice: func(text string) { t.Noticef("%s", text) }, Wait: t.wait,
+		Announce: t.announce, Notice: t.Warn, Wait: t.wait,
 	}
 	t.noteSystem(distro.ByPath(o.Files.CA))
 	o.Admit = func(c discover.Cluster) error { t.noteCluster(c); return nil }
@@ -292,11 +293,12 @@ func (t *Target) ConnectOptions() (o connect.Options, err error) {
 		o.NodeRoot = t.NodeRoot
 	}
 	if len(t.URLs) > 0 && t.Kube.Insecure != nil && *t.Kube.Insecure {
-		t.Noticef("note: --insecure-skip-tls-verify is only for the API server; etcd's certificate is always verified, so pass its CA with --cacert")
+		t.Warn(warning.Note(warning.Chosen,
+			"--insecure-skip-tls-verify is only for the API server; etcd's certificate is always verified, so pass its CA with --cacert"))
 	}
 	if len(t.URLs) == 0 && !t.OnNode {
 		if o.Kubernetes, err = t.RESTConfig(); t.Getenv("ETCDCTL_ENDPOINTS") != "" {
-			t.Noticef(`note: ETCDCTL_ENDPOINTS is not read; to use it, add --endpoints "$ETCDCTL_ENDPOINTS"`)
+			t.Warn(warning.Note(warning.Chosen, `ETCDCTL_ENDPOINTS is not read; to use it, add --endpoints "$ETCDCTL_ENDPOINTS"`))
 		}
 	}
 	return o, err

@@ -44,10 +44,13 @@ func ViewWarning(s *render.Screen, w warning.Warning) {
 	s.Warning(w.String())
 }
 
-// ViewNotes shows a dim line for each note.
-func ViewNotes(s *render.Screen, notes []string) {
+// ViewNote shows a [warning.Note] as a dim line below a result.
+func ViewNote(s *render.Screen, note warning.Warning) { s.Note(note.Line(), render.Dim) }
+
+// ViewNotes is [ViewNote] for the notes that a result keeps as text.
+func ViewNotes(s *render.Screen, reason warning.Reason, notes []string) {
 	for _, note := range notes {
-		s.Note("note: "+note, render.Dim)
+		ViewNote(s, warning.Note(reason, "%s", note))
 	}
 }
 

@@ -79,7 +79,7 @@ func (o *healthOptions) replayFile() (err error) {
 	if err := o.parseOptions(); err != nil {
 		return o.unreadable(fmt.Errorf("%w, or is from a newer program: %s", health.ErrDamagedRecording, err.Error()))
 	}
-	o.Noticef("note: recorded at %s%s; its fixes are for that cluster and time", render.Time(r.At), placeOf(r))
+	o.Warn(warning.Note(warning.Chosen, "recorded at %s%s; its fixes are for that cluster and time", render.Time(r.At), placeOf(r)))
 	if skipped != "" {
 		o.Warn(warning.Advisory(warning.Detour, "version %.40q has recorded facts that this program doesn't judge, such as %q", r.Program, skipped))
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // healthView is what the command line asks of the screen of health.
@@ -132,10 +133,10 @@ func (p *healthPage) show(s *render.Screen) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(p.NotApplicable)) {
 		if p.detailed || len(p.Results) == 0 {
-			s.Note("note: "+id+" doesn't apply: "+p.NotApplicable[id], render.Dim)
+			cli.ViewNote(s, warning.Note(warning.State, "%s doesn't apply: %s", id, p.NotApplicable[id]))
 		}
 	}
-	cli.ViewNotes(s, p.Notes[:p.notes])
+	cli.ViewNotes(s, warning.State, p.Notes[:p.notes])
 	s.Note(p.counts(), render.Dim)
 	p.viewState(s)
 }

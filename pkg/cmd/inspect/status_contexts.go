@@ -20,6 +20,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // forAllContexts are the flags of the connection that mean the same for every cluster.
@@ -104,7 +105,7 @@ func (o *statusOptions) askContext(ctx context.Context, name string) ([]clusterS
 	search.Timeout = o.Timeout
 	reached, err := connect.Open(ctx, connect.Options{
 		Kubernetes: search, Name: o.Name, All: o.Line().Has("all-etcd"), ReadOnly: true, Timeout: o.Timeout, Logger: o.Log.With("context", name),
-		Notice: func(text string) { o.Detailf("%s: %s", name, text) },
+		Notice: func(w warning.Warning) { o.Detailf("%s: %s", name, w.Line()) },
 	})
 	if err != nil {
 		return nil, err

@@ -8,13 +8,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // noteDeletion points a user at a terminal to undelete while a namespace is being deleted.
@@ -25,8 +25,8 @@ func (o *statusOptions) noteDeletion(ctx context.Context, reached []*connect.Clu
 	}
 	if namespace := terminatingNamespace(ctx, reached[i].Kubernetes.Client, time.Now()); namespace != "" {
 		undo := undelete.Command(registry.Object{Resource: "namespaces", Name: namespace})
-		note := command.Textf("note: namespace %s is being deleted. If that is a mistake, bring it back: %s", namespace, undo)
-		o.Noticef("%s", note.With(o.HintFlagsFor(reached[i].Cluster)))
+		note := warning.Note(warning.State, "namespace %s is being deleted. If that is a mistake, bring it back: %s", namespace, undo)
+		o.Noticef("%s", note.With(o.HintFlagsFor(reached[i].Cluster)).Line())
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // statusColumns returns the columns of memberRow. One that says nothing new needs -o wide. Hide says which ones a narrow
@@ -99,7 +100,7 @@ func viewCluster(s *render.Screen, c clusterStatus) {
 	}
 	if len(table.Rows) > 0 {
 		s.Table(table)
-		cli.ViewNotes(s, statusNotes(c, s.Wide))
+		cli.ViewNotes(s, warning.State, statusNotes(c, s.Wide))
 		s.Gap()
 	}
 	viewEvidence(s, c.Evidence)

@@ -19,6 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/top"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // pageTimeout is the least time to wait for a page: it may have some megabytes, and come through a tunnel.
@@ -45,9 +46,9 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 	switch {
 	case c.Transport != connect.Exec || !top.WorthSnapshot(status):
 	case top.IsFull(status): // the helper's pod can't be created
-		o.Noticef("note: without a client certificate, this can take many minutes")
+		o.Warn(warning.Note(warning.Cost, "without a client certificate, this can take many minutes"))
 	default:
-		o.Noticef("note: without a client certificate, this can take many minutes; --helper is faster")
+		o.Warn(warning.Note(warning.Cost, "without a client certificate, this can take many minutes; --helper is faster"))
 	}
 	quota := o.quotaOf(ctx, m, status)
 	o.Stepf("reading %s", m.Name)
@@ -87,7 +88,7 @@ func (o *options) read(ctx context.Context, c *connect.Cluster, m *connect.Membe
 			return report, err
 		}
 	}
-	o.Noticef("note: the keys are read one page at a time, which is slower, because a snapshot has failed: %s", etcd.Shorten(err))
+	o.Warn(warning.Note(warning.Detour, "the keys are read one page at a time, which is slower, because a snapshot has failed: %s", etcd.Shorten(err)))
 	return byPages()
 }
 

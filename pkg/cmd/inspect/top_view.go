@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/top"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // throughSnapshot is the way to count everything, with less work for the member.
@@ -113,10 +114,11 @@ func viewRoom(s *render.Screen, r result) {
 // viewUncounted says which changes the table lacks.
 func viewUncounted(s *render.Screen, w top.Window, flags command.Flags) {
 	if w.Unread > 0 {
-		s.Note(fmt.Sprintf("note: to spare etcd, the table has only the newest %s of %s", s.Number(w.To-w.From), s.Count(w.To-w.From+w.Unread, "change")), render.Dim)
+		cli.ViewNote(s, warning.Note(warning.Scope, "to spare etcd, the table has only the newest %s of %s",
+			s.Number(w.To-w.From), s.Count(w.To-w.From+w.Unread, "change")))
 	}
 	if w.Unseen > compactions {
-		s.Note(fmt.Sprintf("note: without a client certificate, %s of keys that don't begin with / are not counted", s.Count(w.Unseen, "change")), render.Dim)
+		cli.ViewNote(s, warning.Note(warning.Scope, "without a client certificate, %s of keys that don't begin with / are not counted", s.Count(w.Unseen, "change")))
 	}
 	if s.Wide && (w.Unread > 0 || w.Unseen > compactions) {
 		s.Note("to count all, "+throughSnapshot.With(flags).String(), render.Dim)

@@ -20,7 +20,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // applyFlags are the flags of "kubectl etcd tune --apply".
@@ -182,6 +184,21 @@ func (o *tuneOptions) newApply(s *site) *rollout.Apply {
 	return apply
 }
 
+// sharedFlags returns the changes that can be set on all members alike. Each of the others is a shortfall.
+func (o *tuneOptions) sharedFlags(screen *render.Screen, changes []tune.Change) rollout.Flags {
+	flags := rollout.Flags{}
+	for _, change := range changes {
+		if rollout.Shared(change.Flag) {
+			flags[change.Flag] = change.Value
+			continue
+		}
+		left := warning.Shortfall("this command can't set --%s=%s; set it by hand, in each manifest", change.Flag, change.Value)
+		o.Heed(left)
+		cli.ViewWarning(screen, left)
+	}
+	return flags
+}
+
 // suggested measures the cluster, and returns what --suggest would set.
 func (o *tuneOptions) suggested(ctx context.Context) (rollout.Flags, error) {
 	var r tuneReport
@@ -190,19 +207,12 @@ func (o *tuneOptions) suggested(ctx context.Context) (rollout.Flags, error) {
 	if err != nil {
 		return nil, err
 	}
-	flags := rollout.Flags{}
 	screen := o.PlanScreen()
 	viewUnmeasured(screen, r)
 	for _, found := range r.Obsolete {
 		viewObsolete(screen, found, o.HintFlags)
 	}
-	for _, change := range r.Changes() {
-		if rollout.Shared(change.Flag) {
-			flags[change.Flag] = change.Value
-		} else {
-			screen.Finding(render.Warn, "note", fmt.Sprintf("set --%s=%s by hand, in each manifest", change.Flag, change.Value))
-		}
-	}
+	flags := o.sharedFlags(screen, r.Changes())
 	viewAdvice(screen, r)
 	viewUnsteady(screen, r, o.HintFlags)
 	if r.Timing == nil {

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // obsolete is a flag with which an upgrade by kubeadm fails.
@@ -66,5 +68,5 @@ func viewObsolete(s *render.Screen, o obsolete, flags command.Flags) {
 		s.Warning(text)
 		return
 	}
-	s.Notice("note: " + text)
+	cli.ViewWarning(s, warning.Note(warning.Next, "%s", text))
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // ownedError means that a cluster's distribution has its own configuration for etcd.
@@ -52,7 +53,7 @@ func (o *tuneOptions) peek(ctx context.Context) (cluster discover.Cluster, syste
 	if err != nil || !o.OnNode && (options.Files.Cert == "" || len(o.ssh) > 0 && !distro.ByPath(options.Files.CA).Known()) {
 		return cluster, system, overview
 	}
-	options.ReadOnly, options.Notice = true, func(string) {}
+	options.ReadOnly, options.Notice = true, func(warning.Warning) {}
 	if o.OnNode {
 		options.Name = cmp.Or(o.Name, "main")
 		options.Admit = func(c discover.Cluster) error {

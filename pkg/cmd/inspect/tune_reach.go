@@ -19,6 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // loginTime is how long a node may take to open a connection to its member, and to answer through it.
@@ -129,7 +130,7 @@ func (o *tuneOptions) findMain(ctx context.Context, s *site) (main discover.Clus
 	case ctx.Err() != nil || o.Name != "main":
 		return main, err
 	case named:
-		o.Noticef("note: only the nodes are asked (%s)", etcd.Shorten(err))
+		o.Warn(warning.Note(warning.Detour, "only the nodes are asked (%s)", etcd.Shorten(err)))
 		return main, nil
 	case len(o.ssh) == 0 && !errors.Is(err, tunnel.ErrUnreachable) && !errors.As(err, new(*cli.NoKubeconfigError)):
 		return main, err

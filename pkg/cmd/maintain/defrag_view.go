@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // defragColumns are the columns of viewDefragPlan.
@@ -58,7 +59,7 @@ func viewDefragPlan(s *render.Screen, done defragmentation) {
 	for _, m := range plan.Skipped {
 		s.Note(m.Member+" is skipped: "+m.Why, render.Dim)
 	}
-	cli.ViewNotes(s, done.Notes)
+	cli.ViewNotes(s, warning.State, done.Notes)
 	switch {
 	case plan.Empty() && len(plan.Refusals) == 0:
 		cli.ViewWarnings(s, plan.Warnings)

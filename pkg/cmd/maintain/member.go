@@ -167,7 +167,7 @@ func (o *memberChange) carryOut(ctx context.Context, c *connect.Cluster, sources
 	if c.Transport == connect.OnNode || c.Transport == connect.PortForward || c.Transport == connect.Exec {
 		observeAgain = o.observeAgain
 	}
-	run := maintain.MemberRun{Timeout: o.Timeout, Wait: o.wait, OnEvent: o.showEvent, OnNotice: o.showNotice}
+	run := maintain.MemberRun{Timeout: o.Timeout, Wait: o.wait, OnEvent: o.showEvent, OnNotice: o.Warn}
 	report, err := done.planned.Run(ctx, sources, run, observeAgain)
 	done.Report, done.GoOn = &report, o.resumeCommand(done.Plan, report)
 	if next != nil {
@@ -224,8 +224,6 @@ func (o *memberChange) showStep(text string) {
 		o.Stepf("%s", text)
 	}
 }
-
-func (o *memberChange) showNotice(text string) { o.Noticef("note: %s", text) }
 
 // plainYAML matches what is safe in a manifest without quotes. YAML knows more line breaks than etcd rejects.
 var plainYAML = regexp.MustCompile(`^[\w.:/=,%\[\]-]+$`)

@@ -66,8 +66,8 @@ func (o *memberChange) unasked(ctx context.Context, err error) error {
 		for _, m := range machines {
 			nodes = append(nodes, m.Name())
 		}
-		o.Noticef("note: no server node has the member %q; to get the steps for a server, name one of these: %s",
-			*o.wish.Member, strings.Join(nodes, ", "))
+		o.Warn(warning.Note(warning.Verdict, "no server node has the member %q; to get the steps for a server, name one of these: %s",
+			*o.wish.Member, strings.Join(nodes, ", ")))
 		return err
 	}
 	if !nodesShowHealth {
@@ -142,7 +142,7 @@ func (o *memberChange) findOutsiders(ctx context.Context, system distro.System, 
 	}
 	seen := collect.Observer{Cluster: c, NodeRoot: o.NodeRoot, Timeout: o.Timeout}.Observe(ctx, overview, health.NeedsCauses)
 	if why := whyNoOutsiders(seen); why != "" {
-		o.Noticef("note: not checked: whether further servers run an etcd outside this cluster (%s)", why)
+		o.Warn(warning.Note(warning.Detour, "not checked: whether further servers run an etcd outside this cluster (%s)", why))
 	}
 	return seen.Outsiders()
 }

@@ -68,7 +68,7 @@ func (o *memberReplaceOptions) runBySSH(ctx context.Context, names []string) (er
 	overview = facts.Overview
 	engine := &replace.Cluster{
 		Sources: facts.Sources, Strangers: facts.Strangers, Force: o.force, Timeout: o.Timeout, Wait: o.wait,
-		Progress: o.showProgress, Notice: o.showNotice,
+		Progress: o.showProgress, Notice: o.Warn,
 	}
 	engine.Machines, err = replace.Match(overview, machines, names)
 	if err != nil {
@@ -96,7 +96,7 @@ func (o *memberReplaceOptions) explainUnreached(err error) error {
 		return command.WithHints(fmt.Errorf("nothing was changed: %s adds its members itself, so --ssh can't replace one", system.Name()), replace.ByHand)
 	}
 	if _, owned := o.ownersWayInPlace(o.found); !owned && !o.OnNode && len(o.URLs) == 0 {
-		o.Noticef("note: if --ssh names the machines of all members, this command needs no Kubernetes")
+		o.Warn(warning.Note(warning.Verdict, "if --ssh names the machines of all members, this command needs no Kubernetes"))
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // viewMemberList shows the members, then the quorum. It keeps the IDs, because other commands send the reader here for them.
@@ -30,7 +31,7 @@ func viewMemberList(s *render.Screen, c memberList) {
 		s.Result(render.Dim, "unknown", "the member list")
 		return
 	}
-	cli.ViewNotes(s, c.Notes)
+	cli.ViewNotes(s, warning.State, c.Notes)
 	switch shape := c.Shape.String(); {
 	case c.HasQuorum != nil && !*c.HasQuorum:
 		s.Result(render.Bad, "no quorum", shape)
@@ -112,7 +113,7 @@ func viewMemberPlan(s *render.Screen, done membership) {
 	}
 	s.Gap()
 	cli.ViewObstacles(s, plan.Refusals, plan.Warnings)
-	cli.ViewNotes(s, done.Notes)
+	cli.ViewNotes(s, warning.State, done.Notes)
 	switch {
 	case plan.Existing != nil:
 		s.Result(render.Good, "ok", fmt.Sprintf("%s is in the list already (%s), and was never started", plan.Existing.Name, plan.Existing.ID))

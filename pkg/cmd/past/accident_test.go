@@ -391,6 +391,10 @@ func TestManifest(t *testing.T) {
 	s.want(true, "clusterroles/reader")
 	s.says(cli.ExitUsage, "undelete --manifest "+filepath.Dir(dir), " subfolders, such as ", "--recursive", "it names no object")
 	s.says(0, "undelete --dry-run -R --manifest "+filepath.Dir(dir), "configmap default/never")
+	if err := os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte("namePrefix: prod-"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.says(1, "undelete --dry-run --manifest "+dir, "warning: a kustomization is left out", "kubectl kustomize")
 	for text, want := range map[string]string{
 		"": "it names no object", "kind: Secret\ndata: hunter2: x": "document 1 is not a Kubernetes object", "kind: Secret": "document 1 has no valid name",
 	} {

@@ -22,6 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const atExample = `  # List the pods of two minutes ago
@@ -223,7 +224,8 @@ func viewServed(s *render.Screen, backup, moment, kubeconfig string) {
 // readFrom makes the running etcd the source.
 func (o *atOptions) readFrom(ctx context.Context, c *connect.Cluster) error {
 	if types := inOtherEtcds(c); len(types) > 0 {
-		o.Noticef("note: this does not show %s, which are in another etcd; to see only those, add --etcd with its name, such as --etcd events", strings.Join(types, ", "))
+		o.Warn(warning.Note(warning.Scope, "this does not show %s, which are in another etcd; to see only those, add --etcd with its name, such as --etcd events",
+			strings.Join(types, ", ")))
 	}
 	live, err := readerOf(ctx, &o.Target, c)
 	if err != nil {

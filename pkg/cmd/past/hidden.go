@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // withoutEtcd is the help's paragraph for the commands that can read the API server.
@@ -68,12 +69,12 @@ func (o *objectOptions) openAPIServer(ctx context.Context, only registry.Object)
 		return fmt.Errorf("%w; the API server can't be read instead: %s", o.noEtcd, err.Error())
 	}
 	o.WithoutEtcd()
-	o.Noticef("note: %s, so the API server is read instead; -v shows more", o.whyNoEtcd)
+	o.Warn(warning.Note(warning.Detour, "%s, so the API server is read instead; -v shows more", o.whyNoEtcd))
 	if err != nil {
 		return err
 	}
 	if o.follows && !o.throughAPI && !cli.IsManaged(o.noEtcd) {
-		o.Noticef("note: objects keep their UIDs only with access to etcd; see what that takes: %s", hint.SeeStatus.With(o.HintFlags))
+		o.Warn(warning.Note(warning.Cost, "objects keep their UIDs only with access to etcd; see what that takes: %s", hint.SeeStatus))
 	}
 	o.nameUnread()
 	o.spec.Archive, o.spec.Prefix = source.Archive{}, apiserver.Prefix // its revisions can't be compared with a backup's
@@ -84,7 +85,7 @@ func (o *objectOptions) openAPIServer(ctx context.Context, only registry.Object)
 // nameUnread says what the API server doesn't show.
 func (o *objectOptions) nameUnread() {
 	if namespace := o.server.Namespace(); namespace != "" && o.named == "" {
-		o.Noticef("note: only namespace %s is read; -n chooses another", namespace)
+		o.Warn(warning.Note(warning.Scope, "only namespace %s is read; -n chooses another", namespace))
 	}
 	var types []string
 	for _, namespaced := range []bool{true, false} { // those that a user misses come first
@@ -96,7 +97,7 @@ func (o *objectOptions) nameUnread() {
 		}
 	}
 	if len(types) > 0 {
-		o.Noticef("note: not read, because they can't be listed: %s", undelete.SomeTypes(types))
+		o.Warn(warning.Note(warning.Scope, "not read, because they can't be listed: %s", undelete.SomeTypes(types)))
 	}
 }
 

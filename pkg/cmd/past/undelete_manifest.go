@@ -29,10 +29,11 @@ func (o *undeleteOptions) readManifests(ctx context.Context, namespace string) (
 		o.Noticef("hint: correct what was left out, and run this again before etcd forgets its objects")
 	}
 	if folders := reader.Subfolders; len(folders) > 0 {
-		o.Noticef("%s", command.Textf("note: left out: %s, such as %s; to read all: %s", etcd.Count(len(folders), "subfolder"), folders[0], rerun.Add("--recursive")).With(o.HintFlags))
+		o.Warn(warning.Note(warning.Chosen, "left out: %s, such as %s; to read all: %s", etcd.Count(len(folders), "subfolder"), folders[0], rerun.Add("--recursive")))
 	}
 	if folders := reader.Kustomizations; len(folders) > 0 {
-		o.Noticef("note: a kustomization may change names and namespaces; to follow it, give --manifest the output of: %s", command.Join([]string{"kubectl", "kustomize", folders[0]}))
+		o.Warn(warning.Shortfall("a kustomization is left out, and may add objects or change their names; to follow it, give --manifest the output of: %s",
+			command.Join([]string{"kubectl", "kustomize", folders[0]})))
 	}
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), cli.RunThis(cli.Usagef("--manifest %v", err), rerun.Set("--manifest", rerun.File)))

@@ -60,6 +60,7 @@ func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 		options.Clients.API, options.Clients.Metadata = o.api, o.metadataAPI
 		options.Clients.Core = func() (coreclient.CoreV1Interface, error) { return client.CoreV1(), nil }
 		options.User.Checking, options.User.Notice = o.announceCheck, func(text command.Text) { s.Noticef("%s", text) }
+		options.User.Warn = s.Warn
 		options.User.Detail = func(text string) { s.Detailf("%s", text) }
 		plan, err := undelete.Prepare(t.Context(), options)
 		if err != nil {

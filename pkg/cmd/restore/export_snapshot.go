@@ -57,8 +57,8 @@ func (o *exportOptions) exportSnapshot(ctx context.Context, moment source.Moment
 		return err
 	}
 	if result.RaisedTo != 0 && result.RaisedTo < restore.SafeBump(o.now().Add(-time.Hour)) { // a printed step is run some time later
-		o.Noticef("note: revision %d must be above the cluster's, which each restore since this snapshot has raised by %d or more; "+
-			"if there was one, give --bump-revision %d", result.RaisedTo, restore.DefaultBump, restore.SafeBump(o.now()))
+		o.Warn(warning.Note(warning.Next, "revision %d must be above the cluster's, which each restore since this snapshot has raised by %d or more; "+
+			"if there was one, give --bump-revision %d", result.RaisedTo, restore.DefaultBump, restore.SafeBump(o.now())))
 	}
 	system, steps := exportedSteps(ctx, o.file, result.RaisedTo != 0, []string{"--from-file", o.file}, o.now())
 	return o.Print(render.Object{Kind: "SnapshotExport", Name: filepath.Base(o.file), Value: result}, func(s *render.Screen) {

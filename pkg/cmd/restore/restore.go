@@ -255,8 +255,8 @@ func (o *restoreOptions) run(ctx context.Context) (err error) {
 		return explainPlan(err)
 	}
 	if plan.MayRepeat {
-		o.Noticef("note: if the cluster was restored since this backup, its revision may be above the new one: "+
-			"give --bump-revision %d, the same for all members", restore.SafeBump(o.now()))
+		o.Warn(warning.Note(warning.Next, "if the cluster was restored since this backup, its revision may be above the new one: "+
+			"give --bump-revision %d, the same for all members", restore.SafeBump(o.now())))
 	}
 	if o.live {
 		o.gaps = recover.GapsTo(ctx, from, found.agents)

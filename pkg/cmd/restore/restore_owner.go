@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // raisedFile is the snapshot that a distribution's own steps restore.
@@ -136,7 +137,8 @@ func viewOwnersWay(s *render.Screen, r restored) {
 	}
 	cli.ViewSteps(s, title, r.Next)
 	if len(r.Next) == 0 && r.Plan.Complete() && r.system.Plain() {
-		s.Notice("note: the paths of this etcd are not known; to get the steps, run this on one of its machines with --live --on-node")
+		cli.ViewWarning(s, warning.Note(warning.Next,
+			"the paths of this etcd are not known; to get the steps, run this on one of its machines with --live --on-node"))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // viewFound lists the snapshots in a folder, the oldest first, and the command that restores the newest complete one.
@@ -223,7 +224,7 @@ func viewByHand(s *render.Screen, r restored) {
 	viewOthers(s, r)
 	if r.OwnersWay != "" {
 		s.Gap()
-		s.Notice("note: another tool manages this etcd. " + r.OwnersWay)
+		cli.ViewWarning(s, warning.Note(warning.Next, "another tool manages this etcd. %s", r.OwnersWay))
 	}
 	byHand := "next, on a kubeadm cluster, in this order:"
 	if len(r.InPlace.Args) > 0 {
@@ -232,8 +233,8 @@ func viewByHand(s *render.Screen, r restored) {
 	cli.ViewSteps(s, byHand, r.Next)
 	if r.Plan.Snapshot.Contents.Partial && len(r.Next) == 0 && r.Plan.Complete() {
 		s.Gap()
-		s.Notice("note: this snapshot is from an additional etcd, such as the one for Events. Don't replace the main etcd with it: " +
-			"--live --etcd NAME finds that etcd in the running cluster, and prints the steps")
+		cli.ViewWarning(s, warning.Note(warning.Next, "this snapshot is from an additional etcd, such as the one for Events. Don't replace the main etcd with it: "+
+			"--live --etcd NAME finds that etcd in the running cluster, and prints the steps"))
 	}
 }
 

@@ -22,7 +22,7 @@ type Cluster struct {
 	Timeout   time.Duration // how long a member may take to answer
 	Wait      time.Duration // how long a learner may take to catch up
 	Progress  func(Event)
-	Notice    func(string) // receives the safeguards that a run has to do without; it may be nil
+	Notice    func(warning.Warning) // receives the safeguards that a run has to do without; it may be nil
 
 	sourceOf map[*Machine]string
 }

@@ -69,7 +69,8 @@ func (a archive) openDeleted(ctx context.Context, key, scratch string) (*State, 
 			return nil, errors.Join(err, newest.Close())
 		}
 		if found {
-			a.notice("note: the object last existed before %s, so it is read from timeline %s; nothing to do", breakBetween(t.line[i-1], t.line[i]).what(), t.line[i-1].Timeline.ID)
+			a.warn(warning.Note(warning.Detour, "the object last existed before %s, so it is read from timeline %s; nothing to do",
+				breakBetween(t.line[i-1], t.line[i]).what(), t.line[i-1].Timeline.ID))
 			if last, until := t.line[i-1].Latest(); state.Revision == int64(last) {
 				state.Kept = until
 			}

@@ -30,7 +30,7 @@ func Changes(ctx context.Context, s Spec, from, to Moment, each func(segment.Cha
 	}
 	for _, p := range parts {
 		if p.crossed() {
-			s.notice("note: here is %s, after revision %d; the changes go on in timeline %s", p.entry.what(), p.entry.Before, p.Timeline.ID)
+			s.warn(warning.Note(warning.State, "here is %s, after revision %d; the changes go on in timeline %s", p.entry.what(), p.entry.Before, p.Timeline.ID))
 		}
 		if p.crossed() && !p.entry.Restored {
 			s.warnOfGap(p.entry.Before+1, p.entry.After)

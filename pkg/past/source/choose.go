@@ -81,7 +81,7 @@ func (l *lineage) newest() (*store.Contents, error) {
 // passOver names timelines that also have an answer, but are not a part of the history.
 func (l *lineage) passOver(timelines []*store.Contents) {
 	for _, c := range timelines {
-		l.spec.notice("note: timeline %s is left out, because it is %s; to read it, add --timeline %s", c.Timeline.ID, l.aside[c], c.Timeline.ID)
+		l.spec.warn(warning.Note(warning.State, "timeline %s is left out, because it is %s; to read it, add --timeline %s", c.Timeline.ID, l.aside[c], c.Timeline.ID))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Etcd is the running etcd. Its values are read as Source gives them, without Spec.Keys.
@@ -50,7 +51,8 @@ func (r running) findTime(ctx context.Context, m Moment, state *State) error {
 		err = cmp.Or(clocksAgree(clock, m), err)
 	}
 	if other, differs := clock.Differs(m.now); differs && err == nil {
-		r.notice("note: the cluster's clock shows %s, and this machine's %s; %s counts by the cluster's clock; nothing to do", stamp(other), stamp(m.now), m.text)
+		r.warn(warning.Note(warning.State, "the cluster's clock shows %s, and this machine's %s; %s counts by the cluster's clock; nothing to do",
+			stamp(other), stamp(m.now), m.text))
 	}
 	return err
 }
@@ -59,7 +61,7 @@ func (r running) findTime(ctx context.Context, m Moment, state *State) error {
 func (r running) estimateTime(ctx context.Context, m Moment, state *State) error {
 	revision, unsure, err := r.RevisionAt(ctx, m.at)
 	if unsure {
-		r.notice("note: some changes, such as deletions, show no time; they count as later than %s, but may be earlier", stamp(m.at))
+		r.warn(warning.Note(warning.Scope, "some changes, such as deletions, show no time; they count as later than %s, but may be earlier", stamp(m.at)))
 	}
 	state.Revision, state.Time = revision, m.at
 	return err

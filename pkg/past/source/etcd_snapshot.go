@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // This part of the package reads a running member through a snapshot, where that is less work for it.
@@ -120,7 +121,8 @@ func (s *Spared) keeps(ctx context.Context, from, to int64) bool {
 	if s.file == nil && !s.failed && to-from >= past.LongHistory {
 		if err := s.take(ctx, to-from); err != nil && ctx.Err() == nil {
 			s.failed = true
-			s.spec.notice("note: etcd's long history is watched, which slows the member down, because a snapshot has failed: %s", etcd.Shorten(err))
+			s.spec.warn(warning.Note(warning.Detour, "etcd's long history is watched, which slows the member down, because a snapshot has failed: %s",
+				etcd.Shorten(err)))
 		}
 	}
 	return s.file != nil && s.history.floor < from && from <= s.history.head

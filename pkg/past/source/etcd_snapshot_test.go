@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // longHistory returns a server whose last changes below /a/ follow a long history of other keys.
@@ -88,7 +89,7 @@ func TestLongHistoryIsWatchedWithoutASnapshot(t *testing.T) {
 	t.Parallel()
 	s, client := longHistory(t)
 	var notes []string
-	spec := Spec{Scratch: filepath.Join(t.TempDir(), "file"), Notice: func(note command.Text) { notes = append(notes, note.String()) }}
+	spec := Spec{Scratch: filepath.Join(t.TempDir(), "file"), Warn: func(note warning.Warning) { notes = append(notes, note.String()) }}
 	if err := os.WriteFile(spec.Scratch, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // withFallback calls try with the source of s. If that is the running etcd, which has forgotten the moment, and try
@@ -32,7 +33,7 @@ func (s Spec) withFallback(ctx context.Context, m Moment, try func(reader) (agai
 func (s Spec) FallBack(ctx context.Context, forgotten error) (_ Spec, err error) {
 	s.Archive, err = FindArchive(ctx, s)
 	if missing, ok := errors.AsType[*NotFoundError](err); ok && missing.unasked {
-		s.notice("note: it is not known whether an archive reaches further back: %s", missing.Why)
+		s.warn(warning.Note(warning.Verdict, "it is not known whether an archive reaches further back: %s", missing.Why))
 	}
 	switch {
 	case errors.Is(err, ErrNoLocation):
@@ -55,7 +56,7 @@ func (s Spec) Further(ctx context.Context) (_ Spec, found bool, err error) {
 	}
 	a, err := FindArchive(ctx, s)
 	if missing, ok := errors.AsType[*NotFoundError](err); ok {
-		s.notice("note: no archive is read: %s", missing.Why)
+		s.warn(noArchive(missing))
 		return s, false, nil
 	}
 	if err != nil {
@@ -68,6 +69,14 @@ func (s Spec) Further(ctx context.Context) (_ Spec, found bool, err error) {
 	return s, true, nil
 }
 
+// noArchive says why a key has led to no archive. If the agent could not be asked, there may be one.
+func noArchive(missing *NotFoundError) warning.Warning {
+	if missing.unasked && !missing.NoAgent {
+		return warning.Shortfall("no archive is read, although there may be one: %s; name it with --archive", missing.Why)
+	}
+	return warning.Note(warning.State, "no archive is read: %s", missing.Why)
+}
+
 // Unread returns the error of the archive of [Spec.Further], if it should fail the command. Without a key, the user has not
 // asked for that archive, so there is at most a note.
 func (s Spec) Unread(err error) error {
@@ -75,7 +84,7 @@ func (s Spec) Unread(err error) error {
 		return err
 	}
 	if !errors.Is(err, store.ErrSealed) {
-		s.notice("note: the archive is left out, because it can't be read: %v", err)
+		s.warn(warning.Note(warning.Scope, "the archive is left out, because it can't be read: %v", err))
 	}
 	return nil
 }
@@ -89,7 +98,7 @@ func (s Spec) forgot(ctx context.Context, m Moment, cause error) bool {
 	case notDeleted && m.deleted != "":
 		exists, err := intact(ctx, s.Etcd.Source, m.deleted, 0)
 		if err != nil {
-			s.notice("note: no archive is read, because it is not known whether the object exists now: %v", err)
+			s.warn(warning.Note(warning.Verdict, "no archive is read, because it is not known whether the object exists now: %v", err))
 		}
 		return err == nil && !exists
 	}

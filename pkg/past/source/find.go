@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // briefly is the time for asking a cluster if a key file has an answer too. The cluster may be gone.
@@ -160,7 +161,7 @@ func (s Spec) agentOrNoted(written Candidate, noted []Candidate) (Candidate, err
 	case written.agent.encryptsFor(s.Archive.keyFiles.keys):
 		return written, nil
 	case len(others) == 1:
-		s.notice("note: %s writes another cluster's archive, for another key; it is not read", written.From)
+		s.warn(warning.Note(warning.State, "%s writes another cluster's archive, for another key; it is not read", written.From))
 		return others[0], nil
 	}
 	return Candidate{}, &SeveralFoundError{append([]Candidate{written}, others...)}
@@ -191,7 +192,7 @@ func narrow(all []Candidate, fits func(Candidate) bool) []Candidate {
 func (s Spec) noteOtherLocations(chosen Candidate) {
 	for _, c := range slices.Backward(s.Archive.keyFiles.archives) {
 		if (c.ID == chosen.ID || c.Replaces(chosen.KeyFileArchive)) && !samePath(c.Location, chosen.Location) {
-			s.notice("note: %s also names another location; to read that one, add --archive %s", c.From, command.Quote(c.Location))
+			s.warn(warning.Note(warning.State, "%s also names another location; to read that one, add --archive %s", c.From, command.Quote(c.Location)))
 			return
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -85,6 +86,7 @@ func TestFindArchive(t *testing.T) {
 			Archive: Archive{Name: test.name, Identities: []string{file}}, WritesBack: test.writesBack,
 			Notice: func(text command.Text) { said += text.String() + "\n" },
 			Detail: func(text command.Text) { said += text.String() + "\n" },
+			Warn:   func(w warning.Warning) { said += w.Line() + "\n" },
 		}
 		system := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system", UID: types.UID(test.cluster)}}
 		objects := []runtime.Object{system}
@@ -224,6 +226,23 @@ func TestAgentShowsItsDistribution(t *testing.T) {
 		found := installed{pod: agent.DaemonSet(agent.Options{Cert: cert, Args: []string{"--endpoints", "https://a:2379,https://b:2379"}}).Spec.Template.Spec}
 		if keep := found.system().Keep(); !strings.Contains(keep, says) || says == "" && keep != "" {
 			t.Errorf("%s: %q", cert, keep)
+		}
+	}
+}
+
+func TestAgentThatCannotBeAskedIsAShortfall(t *testing.T) {
+	file, _ := keyNaming(t)
+	for refused, shortfall := range map[string]bool{"nothing": false, "daemonsets": false, "*": true} {
+		client := fake.NewClientset()
+		client.PrependReactor("*", refused, func(clienttesting.Action) (bool, runtime.Object, error) { return true, nil, errors.New("forbidden") })
+		var said []warning.Warning
+		spec := Spec{Archive: Archive{Identities: []string{file}}, Agent: agentWith(), Warn: func(w warning.Warning) { said = append(said, w) }}
+		spec.Agent.Client, spec.Agent.Apps = client.CoreV1(), client.AppsV1()
+		if _, found, err := spec.Further(t.Context()); found || err != nil {
+			t.Fatalf("%s refused: found %t, %v", refused, found, err)
+		}
+		if len(said) != 1 || said[0].IsShortfall() != shortfall {
+			t.Errorf("%s refused: got %v, want a shortfall: %t", refused, said, shortfall)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/stored"
 )
@@ -39,7 +39,7 @@ func TestFindTakesTheArchiveThatGoesFurthest(t *testing.T) {
 		}
 		file, _ := keyNaming(t, noted...)
 		said := ""
-		a, err := FindArchive(t.Context(), Spec{Archive: Archive{Identities: []string{file}}, Notice: func(text command.Text) { said += text.String() }})
+		a, err := FindArchive(t.Context(), Spec{Archive: Archive{Identities: []string{file}}, Warn: func(w warning.Warning) { said += w.String() }})
 		if a.Location != test.want || errors.As(err, new(*SeveralFoundError)) != (test.want == "") {
 			t.Errorf("%s: %q, want %q: %v", name, a.Location, test.want, err)
 		}

@@ -115,8 +115,8 @@ func OpenArchive(ctx context.Context, s Spec) (_ *Opened, err error) {
 		return nil, err
 	}
 	if s.WritesBack && !opened.Origin().Proven {
-		s.detail("note: the backup's signature is not checked; --trusted-writer KEY accepts only backups signed with that key; " +
-			"nothing to do if your backups are not signed")
+		s.detail("%s", warning.Note(warning.State, "the backup's signature is not checked; --trusted-writer KEY accepts only backups signed with that key; "+
+			"nothing to do if your backups are not signed").Line())
 	}
 	opened.given = bucket.String()
 	if typed != s.Archive.Location {

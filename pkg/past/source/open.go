@@ -8,6 +8,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // State is the cluster at a moment.
@@ -93,7 +94,7 @@ func (s Spec) PrefixIn(ctx context.Context, in past.Source) (string, error) {
 	}
 	uid, err := s.ClusterUID(ctx)
 	if err != nil {
-		s.notice("note: your kubeconfig can't say which cluster you mean: %s", etcd.Shorten(err))
+		s.warn(warning.Note(warning.Verdict, "your kubeconfig can't say which cluster you mean: %s", etcd.Shorten(err)))
 	}
 	return several.Choose(uid)
 }

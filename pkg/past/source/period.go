@@ -76,7 +76,7 @@ func (l *lineage) planPeriod(ctx context.Context, parts []part) (*Period, error)
 		switch young := l.isYoung(last.Contents) && base.Mark == last.Bases[0].Mark; {
 		case last.from.IsZero():
 		case last.from == AtRevision(1), young && !l.ranAt(ctx, last.from):
-			l.spec.notice("note: the archive's changes begin later, so this starts at %s, revision %d; nothing to do", stamp(base.Time), p.From)
+			l.spec.warn(warning.Note(warning.Scope, "the archive's changes begin later, so this starts at %s, revision %d; nothing to do", stamp(base.Time), p.From))
 		default:
 			l.spec.warn(warning.Shortfall("the archive's changes begin later, so this starts at %s, revision %d", stamp(base.Time), p.From))
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // Use is what an archive is opened for.
@@ -52,8 +53,9 @@ func (s Spec) protect(ctx context.Context, bucket *store.Bucket, id store.Archiv
 	if s.Archive.Use == Pruning {
 		keys.OnlyEncrypted = false
 	} else if since := keys.ProtectedSince; !since.IsZero() {
-		s.notice("note: the backups before %s are not read, because they lack the archive's encryption or signature; to read them, add --overrule unprotected",
-			since.UTC().Format(time.RFC3339))
+		s.warn(warning.Note(warning.State,
+			"the backups before %s are not read, because they lack the archive's encryption or signature; to read them, add --overrule unprotected",
+			since.UTC().Format(time.RFC3339)))
 	}
 	opened.Archive, err = store.NewArchive(bucket, id, keys)
 	return opened, err

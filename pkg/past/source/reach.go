@@ -158,7 +158,7 @@ func (l *lineage) checkChanges(ctx context.Context, parts []part, from, to Momen
 	case to.revision > 0 && to.revision < begins.First, to.hasTime() && begins.Time.Sub(to.at) > stillWrites:
 		return nil, begins
 	case from == AtRevision(1), young && !l.ranAt(ctx, from):
-		l.spec.notice("note: %v, so earlier ones are not shown", begins)
+		l.spec.warn(warning.Note(warning.Scope, "%v, so earlier ones are not shown", begins))
 		return begins, nil
 	}
 	l.spec.warn(warning.Shortfall("%v; of the time before, it has only these full backups: %s", begins, seeTimelines))

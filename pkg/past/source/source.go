@@ -66,10 +66,10 @@ type Spec struct {
 	Scratch    string        // as for [ScratchDir]
 
 	// Each of these may be nil.
-	Notice func(command.Text) // gets what may change what the user does
-	Detail func(command.Text) // gets what is as it should be, such as the login that is used
-	Step   func(command.Text) // gets what is being done from now on
-	Warn   func(warning.Warning)
+	Notice func(command.Text)    // gets which source or login is used, if that is not the usual one
+	Detail func(command.Text)    // gets what is as it should be, such as the login that is used
+	Step   func(command.Text)    // gets what is being done from now on
+	Warn   func(warning.Warning) // also gets the notes
 
 	// OnFallback is called before an archive is read in place of Etcd. It may be nil.
 	OnFallback func(Archive)

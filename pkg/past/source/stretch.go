@@ -162,7 +162,7 @@ func (l *lineage) openParts(ctx context.Context, parts []part, to Moment) (stret
 			err, stretch = errors.Join(err, stretch.Close()), next
 		case next != nil:
 			err = errors.Join(err, stretch.join(ctx, next, *p.entry))
-			l.spec.notice("note: this reaches back before %s; nothing to do", p.entry.what())
+			l.spec.warn(warning.Note(warning.State, "this reaches back before %s; nothing to do", p.entry.what()))
 		}
 		if err != nil {
 			return stretch, err
@@ -179,7 +179,8 @@ func (a archive) joinable(parts []part) []part {
 		switch {
 		case !b.Restored || int64(parts[i].Bases[0].Info.Floor) > b.Before:
 		case parts[0].from.IsZero():
-			a.notice("note: what was deleted before %s is left out, because revisions repeat; to read it, add --timeline %s", b.what(), parts[i-1].Timeline.ID)
+			a.warn(warning.Note(warning.Scope, "what was deleted before %s is left out, because revisions repeat; to read it, add --timeline %s",
+				b.what(), parts[i-1].Timeline.ID))
 			return a.joinable(parts[i:])
 		default:
 			a.warn(warning.Shortfall("the deletions after %s are not read, because revisions repeat; to read them, add --timeline %s", b.what(), b.Timeline))

@@ -53,7 +53,7 @@ func specOf(a *store.Archive, timeline store.TimelineID) (Spec, *strings.Builder
 	return Spec{
 		Archive: Archive{Location: filepath.Dir(filepath.Dir(a.Location())), Timeline: timeline},
 		Notice:  func(text command.Text) { notices.WriteString(text.String() + "\n") },
-		Warn:    func(w warning.Warning) { notices.WriteString("warning: " + w.String() + "\n") },
+		Warn:    func(w warning.Warning) { notices.WriteString(w.Line() + "\n") },
 	}, notices
 }
 

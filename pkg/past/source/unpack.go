@@ -64,7 +64,8 @@ func (f file) unpack(ctx context.Context, dir string) (*unpacked, error) {
 		return nil, errors.Join(f.failed(err), data.Close())
 	}
 	if found.Stray > 0 {
-		f.notice("note: %s has %s besides the snapshot; only the snapshot is read, so there is nothing to do", f.path, etcd.Count(found.Stray, "byte"))
+		f.warn(warning.Note(warning.State, "%s has %s besides the snapshot; only the snapshot is read, so there is nothing to do",
+			f.path, etcd.Count(found.Stray, "byte")))
 	}
 	packed, _ := data.(snapshot.PackedDataDir)
 	return &unpacked{found, data.Close, packed.Member, changed}, nil
