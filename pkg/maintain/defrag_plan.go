@@ -289,8 +289,9 @@ func (p *planner) warnOfBackup() {
 	case b.Newest.IsZero():
 		p.warn(warning.Cost, "there is no backup; take one first: %s", command.New(command.Cluster, "backup", "-f", "snapshot.db"))
 	case age < -recent:
-		p.warn(warning.Cost, "the age of the newest backup is unknown: its time is %s in the future, so a clock is wrong; take one first: %s",
-			(-age).Round(time.Minute), command.New(command.Cluster, "backup", "-f", "snapshot.db"))
+		p.warn(warning.Cost, "the age of the newest backup is unknown: "+
+			"its time is %s in the future, so a clock is wrong; take one first: %s", (-age).Round(time.Minute),
+			command.New(command.Cluster, "backup", "-f", "snapshot.db"))
 	case age > recent:
 		p.warn(warning.Cost, "the newest backup is %s old; take one first: %s", deadline.Age.Format(age),
 			command.New(command.Cluster, "backup", "-f", "snapshot.db"))

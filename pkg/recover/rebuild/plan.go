@@ -226,8 +226,8 @@ func newPlan(m Survey, b *Backup, r Request) (*Plan, error) {
 		return nil, err
 	}
 	if m.ahead.Abs() > clockLimit {
-		p.warn(warning.Cost, "the machine's clock differs from this computer's by %s; if it is wrong, set it first, or its new certificates won't be valid",
-			m.ahead.Abs().Round(time.Minute))
+		p.warn(warning.Cost, "the machine's "+
+			"clock differs from this computer's by %s; if it is wrong, set it first, or its new certificates won't be valid", m.ahead.Abs().Round(time.Minute))
 	}
 	if shown := b.Deleting[:min(len(b.Deleting), 10)]; len(shown) > 0 {
 		names := strings.Join(shown, ", ")
