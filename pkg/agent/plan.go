@@ -66,6 +66,8 @@ type Plan struct {
 	Defrag        string            `json:"defrag,omitempty"`      // the CronJob's schedule
 	RemovesDefrag bool              `json:"removesDefrag,omitempty"`
 	Warnings      []warning.Warning `json:"warnings,omitempty"`
+	// Changes are the settings in which the new agents differ from the installed ones.
+	Changes []Change `json:"changes,omitempty"`
 
 	request   Request
 	installed Installed
@@ -98,8 +100,22 @@ func (in *Installer) Plan(ctx context.Context, r Request, installed Installed) (
 			return nil, err
 		}
 	}
+	p.Changes = Compare(installed, p.request)
 	_, err := in.applyAgents(ctx, p, []string{metav1.DryRunAll})
 	return p, err
+}
+
+// NewWarnings returns the warnings without the one about the bucket's versions, if that was as true of the installed agents.
+func (p *Plan) NewWarnings() []warning.Warning {
+	if !p.Updates || p.Changed(ArchiveSetting) || p.Changed(keepAllSetting) {
+		return p.Warnings
+	}
+	return slices.DeleteFunc(slices.Clone(p.Warnings), func(w warning.Warning) bool { return w.In(p.request.Store.Lasting) })
+}
+
+// Changed reports whether the plan changes a setting.
+func (p *Plan) Changed(name Setting) bool {
+	return slices.ContainsFunc(p.Changes, func(c Change) bool { return c.Setting == name })
 }
 
 // sameCluster returns store.ErrOtherCluster if the archive has backups, and all are of another cluster.
@@ -153,7 +169,8 @@ func newPlan(r Request, installed Installed, nodes []Node) *Plan {
 	p := &Plan{
 		Namespace: r.Options.Namespace, Name: r.Options.Name, Image: r.Options.Image, Defrag: r.DefragSchedule, Heartbeat: r.Options.Heartbeat,
 		Updates: installed.DaemonSet != nil, RemovesDefrag: installed.Defrag != nil && r.DefragSchedule == "",
-		NodeFiles: r.Options.NodeFiles, Writer: r.Options.Writer, Warnings: r.Store.Warnings, request: r, installed: installed,
+		NodeFiles: r.Options.NodeFiles, Writer: r.Options.Writer, Warnings: slices.Concat(r.Store.Warnings, r.Store.Lasting),
+		request: r, installed: installed,
 	}
 	if r.Store.Credentials != nil {
 		p.Secret = r.Options.EnvFrom

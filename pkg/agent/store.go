@@ -39,6 +39,8 @@ type Store struct {
 	// InCluster means that the store is a Service of the cluster itself.
 	InCluster bool
 	Warnings  []warning.Warning
+	// Lasting are further warnings, which describe how the bucket is set up. An update doesn't repeat them.
+	Lasting []warning.Warning
 }
 
 // StoreRequest says which store the agents use, and how.
@@ -100,7 +102,7 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 		s.Warnings, err = append(s.Warnings, warning.Advisory(warning.Leftover, "a test object stays in the store: %s", err.Error())), nil
 	}
 	if err == nil && !r.NeverDeletes && bucket.KeepsDeleted(ctx) {
-		s.Warnings = append(s.Warnings, warning.Advisory(warning.State,
+		s.Lasting = append(s.Lasting, warning.Advisory(warning.State,
 			"the bucket keeps versions, so deleting old backups frees no space unless a lifecycle rule expires old "+
 				"versions"))
 	}

@@ -146,5 +146,5 @@ func TestHeartbeatScreens(t *testing.T) {
 	}
 	site := &agentSite{cluster: discover.Cluster{Name: "main", Distro: "kubeadm"}}
 	plan := &agent.Plan{Namespace: "kube-system", Name: agentName, Nodes: []string{"node0"}, Image: "image", Heartbeat: agent.HeartbeatSecret(agentName)}
-	clitest.Screen(t, "agent-install-plan-heartbeat", func(s *render.Screen) { o.viewPlan(s, site, plan, nil) })
+	clitest.Screen(t, "agent-install-plan-heartbeat", func(s *render.Screen) { o.viewPlan(s, site, plan) })
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
@@ -44,8 +43,9 @@ On k3s and RKE2, keep the servers' token yourself. With an external etcd, the ag
 API servers.
 
 Run it again to change settings, to upgrade, or after a node has joined.
-The backup has no gap meanwhile. Settings that you leave out stay as they are.
+The backup has no gap meanwhile. Settings that you leave out stay as they are, and only -o wide shows them.
 Rules and keys add up: 0 ends a rule, as in --keep-daily 0, and --drop-recipient removes a key.
+If the archive changes and you name recipients, only those are used.
 
 LOCATION is s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX for another S3 server, gs://…, azblob://…,
 or a folder on the nodes. Exit code 3 means that the backup runs, but something is missing.`
@@ -147,13 +147,9 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 	if plan.Program == "" && request.CopyIfNotPulled {
 		o.fallback = fallback(ctx, o.Builds(), o.NodeProgram(o.Program), podsOn(site.cluster, request.Options.Node))
 	}
-	replaced := replacedSettings(site.installed, request.Options)
-	if o.keepsPlace(site.installed) { // it may only be spelled out
-		replaced = slices.DeleteFunc(replaced, func(flag string) bool { return strings.HasPrefix(flag, "--archive ") })
-	}
 	if agreed, err := o.Propose(ctx, cli.UpkeepFlags{DryRun: o.DryRun, Yes: o.yes}, cli.Proposal{
 		Result:   render.Object{Kind: "AgentPlan", Name: plan.Name, Value: plan},
-		View:     func(s *render.Screen) { o.viewPlan(s, site, plan, replaced) },
+		View:     func(s *render.Screen) { o.viewPlan(s, site, plan) },
 		Question: fmt.Sprintf("Back up etcd %q of context %q like this?", site.cluster.Name, o.ContextName()),
 	}); !agreed {
 		return err

@@ -16,13 +16,31 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// viewPlan shows what install will do: first the backup, then the keys that it takes and makes, then what runs on the nodes.
-func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Plan, replaced []string) {
+// viewPlan shows what install will do. For an update, that is only what changes, unless the screen is wide.
+func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Plan) {
 	verb := "install"
 	if p.Updates {
 		verb = "update"
 	}
 	s.Header(fmt.Sprintf("plan: %s the continuous backup of etcd %q", verb, site.cluster.Name))
+	if p.Updates {
+		viewChanges(s, p.Changes)
+	}
+	warnings := p.Warnings
+	if p.Updates && !s.Wide {
+		o.viewUpdate(s, site, p)
+		warnings = p.NewWarnings()
+	} else {
+		o.viewSettings(s, site, p)
+	}
+	for _, node := range p.LeftOut {
+		cli.ViewWarning(s, warning.Advisory(warning.Next, "node %s or its member of etcd is not ready: run this again when it is", node))
+	}
+	cli.ViewWarnings(s, warnings)
+}
+
+// viewSettings shows all of a plan: first the backup, then the keys that it takes and makes, then what runs on the nodes.
+func (o *installOptions) viewSettings(s *render.Screen, site *agentSite, p *agent.Plan) {
 	s.Fact("archive", command.Quote(o.place.String()))
 	if o.Given("archive-name") {
 		s.Fact("name", o.ArchiveName+", for this cluster in the archive")
@@ -32,17 +50,10 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	if s.Wide {
 		s.Note(strings.Join(o.Keep.Args(), " "), render.Dim)
 	}
-	if len(replaced) > 0 {
-		s.Fact("no longer", strings.Join(replaced, ", "))
-	}
 	o.viewKeys(s, site.cluster)
 	o.viewLogin(s, p)
 	o.viewHeartbeatPlan(s, site.installed, p)
 	o.viewPods(s, site, p)
-	for _, node := range p.LeftOut {
-		cli.ViewWarning(s, warning.Advisory(warning.Next, "node %s or its member of etcd is not ready: run this again when it is", node))
-	}
-	cli.ViewWarnings(s, p.Warnings)
 }
 
 // keptText says in words what the --keep rules keep.
@@ -74,12 +85,20 @@ func (o *installOptions) keptText(s *render.Screen) string {
 
 // viewKeys shows who can read and forge the backup, and what that gives away.
 func (o *installOptions) viewKeys(s *render.Screen, c discover.Cluster) {
+	o.viewArchiveKey(s)
+	o.signing.view(s, o.sign)
+	o.viewFiles(s, c)
+}
+
+func (o *installOptions) viewArchiveKey(s *render.Screen) {
 	s.Fact("key", o.key.text(o.NoEncryption, len(o.Recipients)))
 	o.key.viewEarlier(s)
 	if files := o.key.changes(); len(files) > 0 {
 		s.Note("adds the archive's location to "+strings.Join(files, ", ")+", as a comment", render.Plain)
 	}
-	o.signing.view(s, o.sign)
+}
+
+func (o *installOptions) viewFiles(s *render.Screen, c discover.Cluster) {
 	if o.files.on() {
 		s.Fact("files", "stores what a rebuild needs, with the CA keys, from "+o.files.paths())
 		s.Note(o.files.price(), render.Warn)
@@ -101,26 +120,24 @@ func (o *installOptions) viewLogin(s *render.Screen, p *agent.Plan) {
 	case o.envFrom != "":
 		s.Fact("login", "the keys in Secret "+o.envFrom)
 	case p.Secret != "":
-		s.Fact("login", "copies your keys for the store into Secret "+p.Secret)
-		s.Note(p.Credentials, render.Plain)
+		viewCopiedLogin(s, p)
 	}
 	o.way.view(s)
 }
 
+func viewCopiedLogin(s *render.Screen, p *agent.Plan) {
+	s.Fact("login", "copies your keys for the store into Secret "+p.Secret)
+	s.Note(p.Credentials, render.Plain)
+}
+
 // viewPods shows what will run in the cluster.
 func (o *installOptions) viewPods(s *render.Screen, site *agentSite, p *agent.Plan) {
-	s.Fact("agents", fmt.Sprintf("DaemonSet %s/%s on %s", p.Namespace, p.Name, strings.Join(p.Nodes, ", ")))
+	viewDaemonSet(s, p)
 	if o.Metrics != "" {
 		s.Fact("metrics", "on "+o.Metrics+" of each node, without a login")
 	}
-	if p.FolderNode != "" {
-		s.Fact("folder", "privileged pods check whether the nodes share it; if not, only "+p.FolderNode+" gets an agent")
-	} else if o.place.Folder() != "" && site.installed.Options().Folder != o.place.Folder() {
-		s.Fact("folder", "if "+o.node+" lacks it, a temporary privileged pod creates it")
-	}
-	if p.Program != "" {
-		s.Fact("program", "temporary privileged pods copy it to "+path.Dir(path.Dir(p.Program))+" on each node")
-	} else {
+	o.viewPrivilegedPods(s, site, p)
+	if p.Program == "" {
 		s.Fact("image", imageText(s, p.Image))
 		s.Note(o.fallback, render.Plain)
 	}
@@ -128,6 +145,22 @@ func (o *installOptions) viewPods(s *render.Screen, site *agentSite, p *agent.Pl
 		s.Fact("defrag", "a CronJob with the schedule "+p.Defrag)
 	} else if p.RemovesDefrag {
 		s.Fact("defrag", "its CronJob is deleted")
+	}
+}
+
+func viewDaemonSet(s *render.Screen, p *agent.Plan) {
+	s.Fact("agents", fmt.Sprintf("DaemonSet %s/%s on %s", p.Namespace, p.Name, strings.Join(p.Nodes, ", ")))
+}
+
+// viewPrivilegedPods shows the work on the nodes for which install starts privileged pods.
+func (o *installOptions) viewPrivilegedPods(s *render.Screen, site *agentSite, p *agent.Plan) {
+	if p.FolderNode != "" {
+		s.Fact("folder", "privileged pods check whether the nodes share it; if not, only "+p.FolderNode+" gets an agent")
+	} else if o.place.Folder() != "" && site.installed.Options().Folder != o.place.Folder() {
+		s.Fact("folder", "if "+o.node+" lacks it, a temporary privileged pod creates it")
+	}
+	if p.Program != "" {
+		s.Fact("program", "temporary privileged pods copy it to "+path.Dir(path.Dir(p.Program))+" on each node")
 	}
 }
 

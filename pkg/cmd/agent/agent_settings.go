@@ -3,14 +3,12 @@ package agent
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
-	backupcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 )
 
@@ -92,23 +90,6 @@ func (o *installOptions) keepSettings(installed agent.Installed, pod corev1.PodS
 		}
 	}
 	return nil
-}
-
-// replacedSettings returns the flags of the installed agent that the new one doesn't have with the same values.
-func replacedSettings(installed agent.Installed, next agent.Options) (flags []string) {
-	was := installed.Template()
-	if was == nil {
-		return nil
-	}
-	pod := agent.DaemonSet(next).Spec.Template.Spec
-	for _, name := range slices.Concat([]string{"--archive", "--node-files-recipient"}, keptFlags, []string{"--recipient"}, backupcmd.KeepNames) {
-		for _, value := range agent.Flags(was.Spec, name) {
-			if !slices.Contains(agent.Flags(pod, name), value) {
-				flags = append(flags, name+" "+cli.WithoutPassword(value))
-			}
-		}
-	}
-	return flags
 }
 
 // keepFlag sets a flag as a pod has it, unless the user has given it.

@@ -67,18 +67,6 @@ func TestInstallKeepsSettings(t *testing.T) {
 	clitest.CheckUsage(t, "an unclear rule of the old agent", err, "6m")
 }
 
-func TestPlanNamesReplacedSettings(t *testing.T) {
-	was := agent.Options{Args: strings.Fields("--archive s3://old/etcd --every 30m --no-encryption --keep-daily 14 --keep-within 48h")}
-	next := agent.Options{Args: strings.Fields("--archive s3://new/etcd --every 30m --no-encryption --keep-within 168h")}
-	got := strings.Join(replacedSettings(agent.Installed{DaemonSet: agent.DaemonSet(was)}, next), " ")
-	if want := "--archive s3://old/etcd --keep-within 48h --keep-daily 14"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-	if got := replacedSettings(agent.Installed{DaemonSet: agent.DaemonSet(was)}, was); got != nil {
-		t.Errorf("without a change: %q", got)
-	}
-}
-
 func TestInstallChoosesTheKey(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const place = "--archive s3://bucket/etcd "

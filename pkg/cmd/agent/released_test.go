@@ -50,8 +50,10 @@ func TestReleasedArguments(t *testing.T) {
 			t.Errorf("the port is %d, the UID %q, and the CA %q", o.port, o.installedUID, installed.Options().StoreCA)
 		}
 		next := agent.Options{Port: o.port, Args: o.args(cluster, o.ArchiveName, "main", o.installedUID)}
-		if replaced := replacedSettings(installed, next); replaced != nil {
-			t.Errorf("an upgrade would replace %q", replaced)
+		for _, c := range agent.Compare(installed, agent.Request{Options: next}) {
+			if !slices.Contains([]agent.Setting{"endpoints", "store-ca", agent.HostPathsSetting}, c.Setting) { // this test has no cluster and no volumes
+				t.Errorf("an upgrade would change %+v", c)
+			}
 		}
 
 		run := newAgentRunCommand(s) // a new image may get the old arguments

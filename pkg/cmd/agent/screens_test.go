@@ -114,7 +114,7 @@ func TestInstallScreens(t *testing.T) {
 		Image:  "ghcr.io/kubectl-etcd/kubectl-etcd@sha256:" + strings.Repeat("4f", 32),
 		Secret: agentName + "-store", Credentials: "the key AKIAIOSFODNN7EXAMPLE from AWS_ACCESS_KEY_ID",
 	}
-	viewPlan := func(s *render.Screen) { o.viewPlan(s, site, plan, nil) }
+	viewPlan := func(s *render.Screen) { o.viewPlan(s, site, plan) }
 	clitest.Screen(t, "agent-install-plan", viewPlan)
 	wantWide(t, viewPlan, "@sha256:", "--keep-daily 14 --keep-within 48h")
 
