@@ -69,8 +69,13 @@ keep:
 
 # An existing Secret with the store's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
 existingSecret: ""
-# An existing Secret with the key to sign backups with, in its field sign-key.
+# Required: an existing Secret with the key to sign backups with, in its field sign-key, and that key's public half, by
+# which readers recognize the agents' backups. This creates the Secret, and prints both values:
+# kubectl etcd agent sign-key s3://BUCKET/PREFIX
 signKeySecret: ""
+trustedWriter: ""
+# false does without both. Whoever can write to the store can then forge a backup.
+sign: true
 # The service account for workload identity. It needs no permissions in Kubernetes.
 serviceAccount:
   # Its name. With create, the default is the release's name.

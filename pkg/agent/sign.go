@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"fmt"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
@@ -30,6 +31,18 @@ func ReadSignKey(ctx context.Context, client coreclient.SecretsGetter, namespace
 		return nil, fmt.Errorf("read the field %s of Secret %s/%s: %w", signField, namespace, name, err)
 	}
 	return key, nil
+}
+
+// StoreSignKey creates a Secret with a private key in PEM, for agents that a manifest or the chart describes. It has no labels,
+// so neither an Installer nor Argo CD takes it for its own, and deletes it.
+func StoreSignKey(ctx context.Context, client coreclient.SecretsGetter, namespace, name string, key []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, apiLimit)
+	defer cancel()
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, Data: map[string][]byte{signField: key}}
+	if _, err := client.Secrets(namespace).Create(ctx, secret, metav1.CreateOptions{}); err != nil {
+		return fmt.Errorf("store the signing key in namespace %s: %w", namespace, err)
+	}
+	return nil
 }
 
 // createSignKey creates the Secret for the signing key of a plan, if it has one.

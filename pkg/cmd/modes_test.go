@@ -342,7 +342,7 @@ func TestModesAreTrue(t *testing.T) {
 		"backup -f new LIVE", "backup LIVE --archive new --archive-name a --recipient KEY",
 		"backups NAS", "verify s.db", "verify NAS", "prune --archive nas --keep-last 1 --dry-run", "tail NAS",
 		"restore s.db --dry-run", "restore NAS --latest --dry-run", "export --from-file s.db -f new", "export NAS --latest -f new",
-		"agent manifest KUBE --image i --defrag", "agent manifest KUBE --image i --archive /mnt --archive-name a --recipient KEY",
+		"agent manifest KUBE --image i --defrag", "agent manifest KUBE --image i --archive /mnt --archive-name a --recipient KEY --sign=false",
 	} {
 		args := strings.Fields(words.Replace(line))
 		run := func(more ...string) (code int, stdout, stderr string) {
@@ -429,12 +429,13 @@ func TestOwnCommandLinesUseAllFlags(t *testing.T) {
 	}
 	identity, _ := newAgeKey(t)
 	key := identity.Recipient().String()
+	const writer = ` --trusted-writer "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHsKLqeplhpW+uObz5dvMgjz1OxfM/XXUB+VHtZ6isGN"`
 	for _, flags := range []string{
 		"--defrag --settle 1m --min-free 1GiB --disk-speed 1GiB",
-		"--archive s3://b/p --archive-name a --recipient " + key + " --metrics :9979 --sign-key-from s --node-files-recipient " + key,
-		"--archive /mnt --archive-name a --no-encryption --keep-all",
+		"--archive s3://b/p --archive-name a --recipient " + key + " --metrics :9979 --sign-key-from s --node-files-recipient " + key + writer,
+		"--archive /mnt --archive-name a --no-encryption --keep-all --sign=false",
 	} {
-		_, stdout, stderr := upkeep(t.Context(), "agent manifest -o json --image i "+flags, clitest.APIServer(t, "kubeadm"))
+		_, stdout, stderr := upkeep(t.Context(), "agent manifest -o json --image i", append(shellWords(flags), clitest.APIServer(t, "kubeadm")...))
 		var args []string
 		found := regexp.MustCompile(`(?s)"args": (\[.*?\n *\])`).FindStringSubmatch(stdout)
 		if found == nil || json.Unmarshal([]byte(found[1]), &args) != nil {

@@ -133,10 +133,11 @@ func pastSituations() []sweep.Situation {
 }
 
 func agentSituations() []sweep.Situation {
-	const manifest = "agent manifest {kube} --image i --archive-name prod --no-encryption "
+	const manifest = "agent manifest {kube} --image i --archive-name prod --no-encryption --sign=false "
 	return []sweep.Situation{
 		{Name: "agent", Given: givens{sweep.Agent}, Scenarios: scenarios{
 			{Line: "agent status --prove {kube}", Shows: "ok: "},
+			{Line: "agent sign-key /mnt --random --yes {kube}", Shows: "ok: the signing key is in Secret", Writes: true},
 			{Line: "agent install --every 1h --skip-store-check --copy-credentials --image i --yes {kube}", Shows: "ok: ", Writes: true},
 		}},
 		{Name: "late agent", Given: givens{sweep.LateAgent}, Scenarios: scenarios{
@@ -147,7 +148,7 @@ func agentSituations() []sweep.Situation {
 		}},
 		{Name: "stopped agent", Given: givens{sweep.StoppedAgent, sweep.SpareNode, sweep.StoreInCluster}, Scenarios: scenarios{
 			{Line: "agent status {kube}", Code: 3, Shows: "stopped: ", Guard: true},
-			{Line: "agent manifest {kube} --image i --archive /mnt --recipient " + sweptKey, Shows: "only on a.*--store-node-files=false"},
+			{Line: "agent manifest {kube} --image i --sign=false --archive /mnt --recipient " + sweptKey, Shows: "only on a.*--store-node-files=false"},
 			{Line: manifest + "--archive s3://b/p --env-from keys", Shows: "left out: spare.*the store runs in this cluster.*--store-node-files=false"},
 		}},
 	}

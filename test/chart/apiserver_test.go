@@ -26,7 +26,8 @@ func kubeconfig(t *testing.T, cluster, name string, edits ...string) string {
 		"apart":     `"--node-files=true", "--node-files-recipient", "` + recipient + `"`,
 	} {
 		api.Page("GET /apis/apps/v1/namespaces/"+namespace+"/daemonsets/"+release,
-			`{"apiVersion": "apps/v1", "kind": "DaemonSet", "spec": {"template": {"spec": {"containers": [{"args": [`+args+`]}]}}}}`)
+			`{"apiVersion": "apps/v1", "kind": "DaemonSet", "spec": {"template": {"spec": {"containers": [{"args": [`+args+`]}],
+				"volumes": [{"name": "sign-key", "secret": {"secretName": "sign"}}]}}}}`)
 	}
 	return apiserver.Kubeconfig(t, name, api.Start(t))
 }

@@ -36,9 +36,10 @@ const (
 	location   = "s3://bucket/etcd"
 	recipient  = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
 	clusterUID = "0f1e2d3c-4b5a-6978-8796-a5b4c3d2e1f0"
+	signer     = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHsKLqeplhpW+uObz5dvMgjz1OxfM/XXUB+VHtZ6isGN"
 	// required are the values without a default.
 	required = "{image: '" + image + "', archive: '" + location + "', recipients: [" + recipient + "], clusterUID: " + clusterUID +
-		", nodeFiles: {enabled: false}}"
+		", nodeFiles: {enabled: false}, signKeySecret: sign, trustedWriter: " + signer + "}"
 )
 
 // Helm returns the path of helm, and fetches it first if necessary.

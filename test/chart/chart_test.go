@@ -48,6 +48,9 @@ func manifest(t *testing.T, kubeconfig string, flags ...string) []byte {
 	t.Helper()
 	s, out, stderr := clitest.NewSession(nil) // cmd.Main sets global loggers, so it can't run in parallel
 	args := append([]string{"agent", "manifest", "--kubeconfig", kubeconfig, "--image", image}, flags...)
+	if !slices.Contains(flags, "--defrag") && !slices.Contains(flags, "--sign=false") { // as in the required values, unless flags has another Secret
+		args = slices.Insert(args, 2, "--sign-key-from=sign", "--trusted-writer="+signer)
+	}
 	if code := s.Execute(t.Context(), cli.NewRoot(s, agentcmd.NewAgentCommand(s)), args); code != 0 {
 		t.Fatalf("%v: exit code %d: %s", args, code, stderr)
 	}
@@ -125,6 +128,8 @@ func TestToolSameDaemonSetAsAgentManifest(t *testing.T) {
 		{name: "more folders", values: "nodeFiles: {folders: [/srv/b, /etc/a]}", flags: []string{"--node-files-folder=/srv/b", "--node-files-folder=/etc/a"}},
 		{name: "existing Secret", values: "existingSecret: '123'", flags: []string{"--env-from=123"}},
 		{name: "signing key", values: "signKeySecret: 'true'", flags: []string{"--sign-key-from=true"}},
+		{name: "no signatures", values: "{sign: false, signKeySecret: '', trustedWriter: ''}", flags: []string{"--sign=false"}},
+		{name: "a comment after the public key", values: "trustedWriter: " + signer + " me@laptop"},
 		{name: "existing service account", values: "serviceAccount: {name: backup}", flags: []string{"--service-account=backup"}},
 		{name: "new service account", values: "serviceAccount: {create: true}", flags: []string{"--service-account=" + release}, more: []string{"ServiceAccount"}},
 		{name: "Azure's workload identity", values: "serviceAccount: {name: backup}", archive: "azblob://container/etcd", flags: []string{"--service-account=backup"}},
@@ -238,7 +243,7 @@ func TestToolNodeFilesAreOnOnlyForNewAgents(t *testing.T) {
 			args = append(args, undecided)
 		}
 		pod := find[appsv1.DaemonSet](t, render(t, c.values, args...), "DaemonSet").Spec.Template.Spec
-		if got := agent.Flag(pod, "--store-node-files"); got != c.want || (len(pod.Volumes) > 5) != (c.want == "true") {
+		if got := agent.Flag(pod, "--store-node-files"); got != c.want || (len(pod.Volumes) > 6) != (c.want == "true") {
 			t.Errorf("%+v: --store-node-files is %q, with %d volumes", c, got, len(pod.Volumes))
 		}
 	}
@@ -257,6 +262,7 @@ func TestToolUpgradeDropsNothingInPassing(t *testing.T) {
 		"--dry-run=server", "--disable-openapi-validation", "--kubeconfig", kubeconfig(t, "kubeadm", "kubernetes"), "--is-upgrade", "--namespace=protected",
 		"--values", write(t, "{archiveName: prod, signKeySecret: sign, keep: {monthly: 12}}"),
 	}
+	const rekey = "archiveName=new,recipients[0]=" + sshKey + ",droppedRecipients[0]=" + recipient
 	for set, want := range map[string]string{
 		"":                        "",
 		"keep.monthly=null":       "keep.monthly is missing",
@@ -264,8 +270,11 @@ func TestToolUpgradeDropsNothingInPassing(t *testing.T) {
 		"recipients[0]=" + sshKey: "droppedRecipients",
 		"recipients[0]=" + sshKey + ",droppedRecipients[0]=" + recipient: "",
 		"recipients=null,noEncryption=true":                              "needs a new archive",
-		"signKeySecret=":                                                 "signKeySecret is missing",
-		"signKeySecret=,archiveName=new":                                 "",
+		"signKeySecret=,trustedWriter=,sign=false":                       "this archive is signed",
+		"signKeySecret=,trustedWriter=,sign=false,archiveName=new":       "",
+		"archiveName=new":            "",
+		rekey:                        "agent sign-key 's3://bucket/etcd' --archive-name new --agent-namespace protected --identity FILE",
+		rekey + ",signKeySecret=new": "",
 	} {
 		if _, err := template(t, "", append(slices.Clip(cluster), "--set="+set)...); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %q", set, err, want)
@@ -324,7 +333,7 @@ func TestToolUsualValues(t *testing.T) {
 	c.Env = append(c.Env, corev1.EnvVar{Name: "HTTPS_PROXY", Value: "http://proxy"})
 	c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "token", MountPath: "/token"})
 	agents.Spec.Volumes = append(agents.Spec.Volumes, corev1.Volume{Name: "token", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
-	agents.Labels["team"], agents.Annotations = "a", map[string]string{"b": "c"}
+	agents.Labels["team"], agents.Annotations = "a", map[string]string{"b": "c", "kubectl-etcd.dev/writer": signer}
 	if diff := gocmp.Diff(set, find[appsv1.DaemonSet](t, after, "DaemonSet")) + gocmp.Diff(job, find[batchv1.CronJob](t, after, "CronJob")); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
@@ -407,25 +416,31 @@ func TestToolWrongValues(t *testing.T) {
 		"nodeFiles: {folders: [/]}":                                                     "folders",
 		"{nodeFiles: {enabled: true}, noEncryption: true, recipients: []}":              "stored only encrypted",
 		"{nodeFiles: {enabled: true}, etcd: {name: events}}":                            "main etcd",
-		"storeCA: ca.crt": "storeCA is not a certificate",
-		"storeCA: '-----BEGIN CERTIFICATE----- -----BEGIN EC PRIVATE KEY----- S3CR3T'": "storeCA contains a private key",
-		"keep: {within: 6m}":          "would mean minutes",
-		"keep: {within: 1y}":          "not a number of hours or days",
-		"keep: {within: 0h}":          "not a number of hours or days",
-		"keep: {daily: -1}":           "daily",
-		"keep: {within: 0, daily: 0}": "no rule is left",
-		"keep: {dayly: 7}":            "dayly",
-		"keep: {all: true, daily: 7}": "keep.all keeps everything",
-		"every: 4m59s":                "use at least 5m",
-		"every: 30":                   "every",
-		"flush: 0s":                   "use at least 1s",
-		"rate: fast":                  "rate",
-		"existingSecrets: keys":       "existingSecrets",
-		"podMonitor: {interval: 2m}":  "use at most 1m",
-		"serviceAccount: {name: a, annotations: {b: c}}": "set serviceAccount.create=true",
-		"prometheusRule: {enabled: true}":                "need metrics",
-		"dashboard: {enabled: true}":                     "need metrics",
-		"metrics: {enabled: true, port: 9978}":           "are the same",
+		"{signKeySecret: '', trustedWriter: ''}":                                        "agent sign-key 's3://bucket/etcd' --archive-name kubernetes-0f1e2d3c",
+		"{sign: null, signKeySecret: ''}":                                               "signKeySecret is missing",
+		"trustedWriter: ''":                                                             "--secret sign",
+		"sign: false":                                                                   "leave out one",
+		"signKeySecret: '-----BEGIN OPENSSH PRIVATE KEY----- S3CR3T'":                   "not the name of a Secret",
+		"trustedWriter: '-----BEGIN OPENSSH PRIVATE KEY----- S3CR3T'":                   "not a public signing key",
+		"storeCA: ca.crt":                                                               "storeCA is not a certificate",
+		"storeCA: '-----BEGIN CERTIFICATE----- -----BEGIN EC PRIVATE KEY----- S3CR3T'":  "storeCA contains a private key",
+		"keep: {within: 6m}":                                                            "would mean minutes",
+		"keep: {within: 1y}":                                                            "not a number of hours or days",
+		"keep: {within: 0h}":                                                            "not a number of hours or days",
+		"keep: {daily: -1}":                                                             "daily",
+		"keep: {within: 0, daily: 0}":                                                   "no rule is left",
+		"keep: {dayly: 7}":                                                              "dayly",
+		"keep: {all: true, daily: 7}":                                                   "keep.all keeps everything",
+		"every: 4m59s":                                                                  "use at least 5m",
+		"every: 30":                                                                     "every",
+		"flush: 0s":                                                                     "use at least 1s",
+		"rate: fast":                                                                    "rate",
+		"existingSecrets: keys":                                                         "existingSecrets",
+		"podMonitor: {interval: 2m}":                                                    "use at most 1m",
+		"serviceAccount: {name: a, annotations: {b: c}}":                                "set serviceAccount.create=true",
+		"prometheusRule: {enabled: true}":                                               "need metrics",
+		"dashboard: {enabled: true}":                                                    "need metrics",
+		"metrics: {enabled: true, port: 9978}":                                          "are the same",
 	} {
 		t.Run(values, func(t *testing.T) {
 			t.Parallel()

@@ -205,6 +205,10 @@ func TestAgentAlerts(t *testing.T) {
 	kubectl(t, "create", "secret", "generic", "-n", "kube-system", "etcd-archive", "--from-literal=AWS_ACCESS_KEY_ID="+o.store.AccessKey, "--from-literal=AWS_SECRET_ACCESS_KEY="+o.store.SecretKey)
 	t.Cleanup(func() { kubectl(t, "delete", "secret", "-n", "kube-system", "etcd-archive") })
 	values := []string{"--set", "archiveName=prod", "--set", "archive=" + o.store.endpoint + "/bucket/etcd"}
+	var signing struct{ Secret, Writer string }
+	o.run("agent sign-key "+o.store.endpoint+"/bucket/etcd --archive-name prod --yes -o json --store-ca "+o.store.ca.File).decode(t, &signing)
+	t.Cleanup(func() { kubectl(t, "delete", "secret", "-n", "kube-system", signing.Secret) })
+	values = append(values, "--set", "signKeySecret="+signing.Secret, "--set", "trustedWriter="+signing.Writer)
 	helm := func(args ...string) {
 		t.Helper()
 		args = append(args, "--kubeconfig", shared.Kubeconfig(), "--namespace", "kube-system")

@@ -166,7 +166,11 @@ func TestAgentChanges(t *testing.T) {
 
 	changed := o.runIn(nil, "agent install --flush 5s --yes") // the store and its keys are the agent's
 	changed.wantExit(t, 0)
-	changed.wantStdout(t, "plan: update", "the last 7 full backups", "within 5s", "the one in archive-key.txt", "17 3 * * 0")
+	changed.wantStdout(t, "plan: update", "flush: 5s (was ")
+	if strings.Count(changed.stdout, "(was ") != 1 {
+		t.Errorf("more than one setting changes:\n%s", changed.stdout)
+	}
+	o.runIn(nil, "agent install --dry-run -o wide").wantStdout(t, "the last 7 full backups", "within 5s", "the one in archive-key.txt", "17 3 * * 0")
 	o.note(node(t, "node0"), true)
 
 	late := node(t, "node2")

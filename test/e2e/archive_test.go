@@ -255,6 +255,8 @@ func TestAgent(t *testing.T) {
 	var made struct{ Recipient string }
 	run(t, "keygen", "-f", key, "-o", "json").decode(t, &made)
 	const folder = "/var/lib/etcd/archive.test" // inside a folder that test nodes don't share
+	run(t, "agent", "sign-key", folder, "--identity", key, "--yes").wantExit(t, 0)
+	t.Cleanup(func() { kubectl(t, "delete", "secret", "-n", "kube-system", "kubectl-etcd-agent-sign-key") })
 	got := run(t, "agent", "manifest", "--archive", folder, "--recipient", made.Recipient, "--keep-last", "10", "--flush", "1s", "--image", relayImageName)
 	got.wantExit(t, 0)
 	manifest := filepath.Join(t.TempDir(), "agent.yaml")

@@ -50,6 +50,8 @@ const certificatesInEnv = "ETCDCTL_CACERT=ca.crt ETCDCTL_CERT=client.crt ETCDCTL
 
 const newKey = "kubectl etcd keygen -f new-key.txt"
 
+const deleteSignKey = "kubectl --kubeconfig /etc/kubernetes/admin.conf delete secret -n kube-system kubectl-etcd-agent-sign-key --ignore-not-found"
+
 // noStore keeps an example away from any real store.
 const noStore = "AWS_ENDPOINT_URL=http://127.0.0.1:1 AWS_ACCESS_KEY_ID=none AWS_SECRET_ACCESS_KEY=none AWS_EC2_METADATA_DISABLED=true"
 
@@ -158,7 +160,11 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd agent manifest --defrag --schedule \"17 3 * * 0\" --image IMAGE > defrag.yaml": {
 		then: "kubectl --kubeconfig /etc/kubernetes/admin.conf apply --dry-run=server -f defrag.yaml"},
 	"kubectl etcd agent manifest --archive s3://bucket/etcd --env-from etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml": {
-		then: "kubectl --kubeconfig /etc/kubernetes/admin.conf apply --dry-run=server -f agent.yaml"},
+		first: "kubectl etcd agent sign-key s3://bucket/etcd --yes",
+		then:  "kubectl --kubeconfig /etc/kubernetes/admin.conf apply --dry-run=server -f agent.yaml && " + deleteSignKey},
+	"kubectl etcd agent manifest --archive /mnt/etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml": {
+		first: "kubectl etcd agent sign-key /mnt/etcd-archive --yes", then: "grep -q -- --sign-key agent.yaml && " + deleteSignKey},
+	"kubectl etcd agent sign-key s3://bucket/etcd --env-from etcd-archive": {exit: 1, refuses: "create that Secret first"},
 	// There is no store and no agent here: TestAgentJourney has both.
 	"kubectl etcd agent install s3://bucket/etcd":                     {env: noStore, exit: 1},
 	"kubectl etcd agent install --keep-within 7d --keep-daily 30":     {exit: 2},

@@ -26,7 +26,8 @@ func TestUndeleteFindsTheAgent(t *testing.T) {
 	s.apply(`{apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: NS}, data: {color: green}}`)
 	before := s.uids()
 	runWithCerts(t, "backup", "--archive", archive, "--recipient", made.Recipient).wantExit(t, 0)
-	manifest := run(t, "agent", "manifest", "--archive", archive, "--recipient", made.Recipient, "--keep-all", "--image", "missing.invalid/agent", "--agent-name", "idle")
+	manifest := run(t, "agent", "manifest", "--archive", archive, "--recipient", made.Recipient, "--keep-all", "--image", "missing.invalid/agent",
+		"--agent-name", "idle", "--sign=false")
 	manifest.wantExit(t, 0)
 	if err := applyText(manifest.stdout); err != nil {
 		t.Fatal(err)

@@ -37,7 +37,7 @@ func TestChart(t *testing.T) {
 	}
 	want := strings.TrimSpace(string(readDist(t, "image.txt")))
 	manifest := command(t, env, helm, "template", "backup", chart,
-		"--set=archive=s3://bucket/etcd,noEncryption=true,clusterUID=0f1e2d3c-4b5a-6978-8796-a5b4c3d2e1f0,defrag.enabled=true")
+		"--set=archive=s3://bucket/etcd,noEncryption=true,sign=false,clusterUID=0f1e2d3c-4b5a-6978-8796-a5b4c3d2e1f0,defrag.enabled=true")
 	if !strings.HasPrefix(want, image+"@sha256:") || strings.Count(manifest, `image: "`+want+`"`) != 2 {
 		t.Errorf("want the image %s in the DaemonSet and the CronJob:\n%s", want, manifest)
 	}

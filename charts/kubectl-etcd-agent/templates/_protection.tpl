@@ -25,6 +25,10 @@ Without a cluster it checks nothing. */}}
 {{- range dig "spec" "template" "spec" "containers" list $installed }}
   {{- $args := .args | default list }}
   {{- $sameArchive := and (has $v.archive $args) (has (include "agent.archiveName" $.root) $args) }}
+  {{- $sameSignKey := false }}
+  {{- range dig "spec" "template" "spec" "volumes" list $installed }}
+    {{- if and (eq .name "sign-key") (eq (dig "secret" "secretName" "" .) $v.signKeySecret) }}{{ $sameSignKey = true }}{{ end }}
+  {{- end }}
   {{- $before := "" }}
   {{- range $arg := $args }}
     {{- $rule := trimPrefix "--keep-" $arg }}
@@ -32,9 +36,12 @@ Without a cluster it checks nothing. */}}
       {{- if $sameArchive }}{{ fail "noEncryption needs a new archive, because this one is encrypted, and stays so: set another archiveName" }}{{ end }}
     {{- else if has $before (list "--recipient" "--node-files-recipient") }}
       {{- $keys := eq $before "--recipient" | ternary $v.recipients ($v.nodeFiles | default dict).recipients | default list }}
+      {{- $key := regexFind "^(ssh-[^ ]+ +)?[^ ]+" $arg }}
       {{- $named := concat $keys ($v.droppedRecipients | default list) | join " " }}
-      {{- if not (contains (regexFind "^(ssh-[^ ]+ +)?[^ ]+" $arg) $named) }}
+      {{- if not (contains $key $named) }}
         {{- fail (printf "the installed agents encrypt for %s, which is missing: add it again, or list it in droppedRecipients and keep its private key for the earlier backups" $arg) }}
+      {{- else if and (eq $before "--recipient") $sameSignKey (not $sameArchive) (not (contains $key (join " " $keys))) }}
+        {{- fail (printf "the key in signKeySecret is in the old backups, which a dropped key can read: create a new one from the new key file, and set the values that this prints: %s --identity FILE" (include "agent.signKeyCommand" $.root)) }}
       {{- end }}
     {{- else if has $arg $next }}
     {{- else if and (eq $arg "--sign-key") $sameArchive }}
@@ -44,5 +51,33 @@ Without a cluster it checks nothing. */}}
     {{- end }}
     {{- $before = $arg }}
   {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* agent.signKeyCommand is the command line that creates the signing key of this release. */}}
+{{- define "agent.signKeyCommand" -}}
+kubectl etcd agent sign-key '{{ replace "'" `'\''` .Values.archive }}' --archive-name {{ include "agent.archiveName" . }}
+{{- if ne .Values.etcd.name "main" }} --etcd {{ .Values.etcd.name }}{{ end }}
+{{- if ne .Release.Name "kubectl-etcd-agent" }} --agent-name {{ .Release.Name }}{{ end }}
+{{- if ne .Release.Namespace "kube-system" }} --agent-namespace {{ .Release.Namespace }}{{ end }}
+{{- if .Values.noEncryption }} --random{{ else if .Values.existingSecret }} --env-from {{ .Values.existingSecret }}{{ end }}
+{{- end }}
+
+{{/* agent.checkSigning fails unless the agents sign with a key that readers can know, or the values say that they don't. The
+chart can't create that key: with helm template and Argo CD, it would change each time, and be part of the manifest. */}}
+{{- define "agent.checkSigning" -}}
+{{- $v := .Values }}
+{{- if eq (toString $v.sign) "false" }}
+  {{- if or $v.signKeySecret $v.trustedWriter }}
+    {{- fail "sign=false can't be combined with signKeySecret or trustedWriter: leave out one" }}
+  {{- end }}
+{{- else if not $v.signKeySecret }}
+  {{- fail (printf "signKeySecret is missing, so whoever can write to the store could forge a backup (sign=false accepts that). Create the Secret, and set the values that this prints: %s" (include "agent.signKeyCommand" .)) }}
+{{- else if not (regexMatch "^[a-z0-9.-]+$" $v.signKeySecret) }}
+  {{- fail "signKeySecret is not the name of a Secret: keep the key itself out of the values" }}
+{{- else if not $v.trustedWriter }}
+  {{- fail (printf "trustedWriter is missing, by which readers recognize the agents' backups. Set the value that this prints: %s --secret %s" (include "agent.signKeyCommand" .) $v.signKeySecret) }}
+{{- else if not (regexMatch "^ssh-ed25519 [A-Za-z0-9+/]{68}( .*)?$" (trim $v.trustedWriter)) }}
+  {{- fail "trustedWriter is not a public signing key: use the one that kubectl etcd agent sign-key prints, which begins with ssh-ed25519" }}
 {{- end }}
 {{- end }}

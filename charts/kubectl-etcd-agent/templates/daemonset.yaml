@@ -12,6 +12,7 @@
 {{- $nodePaths := list }}
 {{- if eq $nodeFiles "true" }}{{ $nodePaths = concat (list "/etc/kubernetes" $flagsFile) (($v.nodeFiles | default dict).folders | default list) | uniq | sortAlpha }}{{ end }}
 {{- with $v.storeCA }}{{ $_ := set $annotations "kubectl-etcd.dev/store-ca" . }}{{ end }}
+{{- with $v.trustedWriter }}{{ $_ := set $annotations "kubectl-etcd.dev/writer" (regexFind "ssh-ed25519 [^ ]+" (trim .)) }}{{ end }}
 
 {{- $args := concat (list "agent" "run" "--agent-port" $v.agentPort "--scratch-dir" "/scratch") (include "agent.certFlags" . | splitList " ") }}
 {{- $args = concat $args (list "--endpoints" $v.etcd.endpoint "--archive" $v.archive "--archive-name" (include "agent.archiveName" .)) }}
@@ -32,6 +33,7 @@
 {{- if $nodePaths }}{{ $args = concat $args (list "--node-files-root" "/node") }}{{ end }}
 {{- if $v.signKeySecret }}{{ $args = concat $args (list "--sign-key" "/writer-key/sign-key") }}{{ end }}
 {{- include "agent.checkUpgrade" (dict "root" . "args" $args) }}
+{{- include "agent.checkSigning" . }}
 {{- if $v.storeCA }}{{ $args = concat $args (list "--store-ca" "/store-ca/ca.crt") }}{{ end }}
 {{- if $heartbeat }}{{ $args = concat $args (list "--heartbeat-file" "/heartbeat/url") }}{{ end -}}
 

@@ -56,6 +56,7 @@ type agentOptions struct {
 	force                                 bool
 	files                                 agentFiles
 	dropped                               []string // recipients
+	keys                                  keyChange
 	flags                                 *pflag.FlagSet
 
 	place        store.Location
@@ -68,7 +69,8 @@ func NewAgentCommand(s *cli.Session) *cobra.Command {
 		Use: "agent", Short: "Back up continuously from inside the cluster", Long: agentLong, Example: agentExample,
 		Args: cli.OnlyCommands, RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(newAgentInstallCommand(s), newAgentStatusCommand(s), newAgentUninstallCommand(s), newAgentManifestCommand(s), newAgentRunCommand(s))
+	c.AddCommand(newAgentInstallCommand(s), newAgentStatusCommand(s), newAgentUninstallCommand(s), newAgentManifestCommand(s),
+		newAgentSignKeyCommand(s), newAgentRunCommand(s))
 	return c
 }
 
@@ -126,17 +128,12 @@ func checkDaemonFlags(port int, proveEvery time.Duration) error {
 }
 
 // completeAgent checks the flags for the backup.
-func (o *agentOptions) completeAgent() (err error) {
+func (o *agentOptions) completeAgent() error {
 	if o.Take(o.Getenv); o.Location == "" {
 		return cli.Usagef("--archive is missing: say where to store the backups").Hint("run this: %s", rerun.Set("--archive", rerun.Location))
 	}
-	o.place, err = store.ParseWritable(o.Location)
-	if err != nil {
+	if err := o.parsePlace(command.Textf("run this: %s", rerun.Set("--archive", rerun.Location).Without(o.Location))); err != nil {
 		return err
-	}
-	if folder := o.place.Folder(); folder != "" && (!path.IsAbs(folder) || path.Clean(folder) == "/") {
-		return cli.Usagef("%s is a folder on the nodes: use an absolute path below /, such as /mnt/backups", folder).Hint(
-			"run this: %s", rerun.Set("--archive", rerun.Location).Without(o.Location))
 	}
 	if _, err := metricsPort(o.Metrics); err != nil {
 		return err
@@ -148,6 +145,18 @@ func (o *agentOptions) completeAgent() (err error) {
 		return err
 	}
 	return checkDaemonFlags(o.port, o.proveEvery)
+}
+
+// parsePlace checks that agents can write to the location. fix is the hint for a wrong folder.
+func (o *agentOptions) parsePlace(fix command.Text) (err error) {
+	o.place, err = store.ParseWritable(o.Location)
+	if err != nil {
+		return err
+	}
+	if folder := o.place.Folder(); folder != "" && (!path.IsAbs(folder) || path.Clean(folder) == "/") {
+		return cli.Usagef("%s is a folder on the nodes: use an absolute path below /, such as /mnt/backups", folder).Hints(fix)
+	}
+	return nil
 }
 
 // metricsPort returns the port of --metrics, or 0 without that flag.

@@ -31,6 +31,9 @@ type agentFiles struct {
 	folders    []string
 	dropped    []string // keys of --drop-recipient
 
+	// onlyNamed means that the keys of the installed agents are not added to recipients.
+	onlyNamed bool
+
 	value  string // of the pods' --store-node-files: true, false, or empty if nobody has decided
 	mounts []agent.FileMount
 	// warning says why the files are not stored, unless the user has asked for that.
@@ -89,7 +92,9 @@ func (f *agentFiles) choose(cluster discover.Cluster, installed *corev1.PodSpec,
 	flag, was := f.given(), ""
 	if installed != nil {
 		was = agent.Flag(*installed, "--store-node-files")
-		f.recipients = slices.Concat(agent.Flags(*installed, "--node-files-recipient"), f.recipients)
+		if !f.onlyNamed {
+			f.recipients = slices.Concat(agent.Flags(*installed, "--node-files-recipient"), f.recipients)
+		}
 	}
 	all := keysOf(f.recipients)
 	f.recipients = withoutKeys(all, f.dropped)
@@ -128,7 +133,7 @@ func (f *agentFiles) choose(cluster discover.Cluster, installed *corev1.PodSpec,
 // installed agents, because a static pod may be missing just now.
 func (o *agentOptions) completeFiles(ctx context.Context, cluster discover.Cluster, k *connect.Kubernetes, installed *corev1.PodSpec) error {
 	f := &o.files
-	if err := f.choose(cluster, installed, o.NoEncryption); err != nil {
+	if err := o.chooseFiles(cluster, installed); err != nil {
 		return err
 	}
 	if err := f.checkRecipients(); err != nil { // now with those of the installed agents

@@ -70,7 +70,7 @@ func TestManifestHasNoHeartbeatURL(t *testing.T) {
 		"--heartbeat-from a --heartbeat-url " + heartbeatURL: "can't be combined",
 		"--heartbeat-from mine":                              "secretName: mine",
 	} {
-		code, stdout, stderr := runManifest(t, "--image i --archive /mnt --no-encryption "+flags)
+		code, stdout, stderr := runManifest(t, "--image i --archive /mnt --no-encryption --sign=false "+flags)
 		said := stdout + stderr
 		if !strings.Contains(said, want) || strings.Contains(said, "S3CR3T") || (code == cli.ExitOK) != (stdout != "") {
 			t.Errorf("%s: code %d\n%s", flags, code, said)

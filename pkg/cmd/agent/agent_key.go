@@ -35,7 +35,6 @@ type archiveKey struct {
 	opening []keyFile            // the files with a key for the archive
 	archive store.KeyFileArchive // for their comments
 
-	named   namedKeys
 	earlier []string // the installed agents' recipients, if they change
 	untried bool     // the archive has encrypted backups of other agents, and there are no identities to try
 	locked  bool     // the archive has backups that identities don't open

@@ -27,7 +27,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-const manifestExample = `  # Back up continuously into an object store; then apply the file
+const manifestExample = `  # Back up continuously into an object store, after agent sign-key; then apply the file
   kubectl etcd agent manifest --archive s3://bucket/etcd --env-from etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml
 
   # Defragment on Sundays at 3:17, if a member needs it
@@ -38,6 +38,10 @@ const manifestExample = `  # Back up continuously into an object store; then app
 
 const manifestLong = `Prints the YAML of the agents' DaemonSet, for GitOps. It is what agent install applies, but it needs
 an image, and nothing is tried or read back. Rules and keys add to those of the installed agents.
+If the archive changes and you name recipients, only those are used.
+
+The agents sign with the key in a Secret, which agent sign-key creates. The YAML has only its name
+and the public key. To do without signatures, add --sign=false.
 
 A folder as archive must exist on the nodes. It ties the agent to one node, unless you say with
 --shared-folder that all control plane nodes have mounted the same storage there.
@@ -51,6 +55,8 @@ With --alerts the output is the chart's alerts as a PrometheusRule, for the inst
 type manifestOptions struct {
 	agentOptions
 	sharedFolder, alerts, ruleFile bool
+	sign                           bool
+	writer                         string // the public key of the signing key
 }
 
 func newAgentManifestCommand(s *cli.Session) *cobra.Command {
@@ -81,6 +87,8 @@ func newAgentManifestCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.sharedFolder, "shared-folder", false, "run an agent on each node, because all share the archive's folder")
 	flags.BoolVar(&o.alerts, "alerts", false, "print the alert rules for Prometheus, instead of the backup agent")
 	flags.BoolVar(&o.ruleFile, "rule-file", false, "with --alerts: print a plain rule file, for a Prometheus without the operator")
+	flags.BoolVar(&o.sign, "sign", true, "sign the backups; without signatures, whoever can write to the store can forge one")
+	flags.StringVar(&o.writer, "trusted-writer", "", "public `KEY` of the signing key, if its Secret can't be read from here")
 	o.addAgentFlags(flags)
 	o.addDefrag(flags, "print a CronJob that defragments etcd, instead of the backup agent")
 	o.addBackupFlags(flags, "dry-run", "scratch-dir")
@@ -102,6 +110,9 @@ func (o *manifestOptions) complete(args []string) (err error) {
 		return err
 	}
 	if err := o.refuseHeartbeatURL(); err != nil {
+		return err
+	}
+	if err := o.checkSigningFlags(); err != nil {
 		return err
 	}
 	if err := o.completeAgent(); err != nil {
@@ -142,13 +153,14 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	if keep := toKeep(cluster); keep != "" {
 		o.Warn(warning.Note(warning.Next, "%s", keep))
 	}
-	options, _, err := o.options(ctx, cluster, k)
+	options, id, err := o.options(ctx, cluster, k)
 	if err != nil {
 		return err
 	}
 	was := agent.OptionsOf(replaced.ObjectMeta, replaced.Spec)
-	if was.SignKey == options.SignKey {
-		options.Writer = was.Writer
+	options.SignKey, options.Writer, err = o.findSignKey(ctx, k.Client.CoreV1(), id, replaced)
+	if err != nil {
+		return err
 	}
 	options.Heartbeat = o.heartbeatSecret(was.Heartbeat)
 	if options.Folder != "" && options.Node == "" && !o.sharedFolder {
@@ -195,7 +207,7 @@ func (o *manifestOptions) keepProtection(replaced corev1.PodSpec) error {
 
 // installedAgent returns the pod of the installed agents, or nil, and their node if they have only one. After an error, both
 // are what could be read. replaced is the pod of the DaemonSet with the manifest's name.
-func (o *manifestOptions) installedAgent(ctx context.Context, c discover.Cluster, k *connect.Kubernetes) (
+func (o *agentOptions) installedAgent(ctx context.Context, c discover.Cluster, k *connect.Kubernetes) (
 	pod *corev1.PodSpec, node string, replaced corev1.PodTemplateSpec, err error,
 ) {
 	ctx, cancel := context.WithTimeout(ctx, connect.APITimeout)

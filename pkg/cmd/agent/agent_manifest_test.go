@@ -16,7 +16,7 @@ func TestManifestIsNoBackup(t *testing.T) {
 		warnings    int // of a single private key
 	}{
 		{"--defrag", "CronJob", map[string]string{cli.ArchiveEnv: "/mnt/backups"}, 0},
-		{"--archive /mnt/backups --archive-name prod --recipient " + newIdentity(t).Recipient().String(), "DaemonSet", nil, 1},
+		{"--sign=false --archive /mnt/backups --archive-name prod --recipient " + newIdentity(t).Recipient().String(), "DaemonSet", nil, 1},
 	} {
 		s, out, errOut := clitest.NewSession(test.env)
 		args := append(strings.Fields("agent manifest --image x "+test.flags), clitest.APIServer(t, "kubeadm")...)

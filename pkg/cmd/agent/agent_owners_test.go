@@ -61,7 +61,8 @@ func TestNodesThatAreReplaced(t *testing.T) {
 func TestManifestFindsTheMember(t *testing.T) {
 	for cluster, want := range map[string]string{"kubeadm": "https://127.0.0.1:2379", "kubeadm-ipv6": "https://[::1]:2379", "rke2": "https://localhost:2379"} {
 		s, out, errOut := clitest.NewSession(nil)
-		args := append(strings.Fields("agent manifest --image x --archive s3://bucket/etcd --archive-name prod --no-encryption"), clitest.APIServer(t, cluster)...)
+		const line = "agent manifest --image x --archive s3://bucket/etcd --archive-name prod --no-encryption --sign=false"
+		args := append(strings.Fields(line), clitest.APIServer(t, cluster)...)
 		if code := s.Execute(t.Context(), cli.NewRoot(s, NewAgentCommand(s)), args); code != cli.ExitOK || !strings.Contains(out.String(), "- "+want+"\n") {
 			t.Errorf("%s: exit code %d\n%s%s", cluster, code, out, errOut)
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// keepRecipients adds the given keys to those of the installed agents. A key goes only with --drop-recipient. installed is
-// empty if there are no agents.
+// keepRecipients adds the given keys to those of the installed agents. While the archive stays the same, a key goes only with
+// --drop-recipient. installed is empty if there are no agents.
 func (o *agentOptions) keepRecipients(installed corev1.PodSpec) error {
 	if _, err := store.ParseRecipients(o.Recipients); err != nil {
 		return cli.BadRecipient(err)
@@ -25,6 +25,7 @@ func (o *agentOptions) keepRecipients(installed corev1.PodSpec) error {
 	}
 	had, dropped := agent.Flags(installed, "--recipient"), keysOf(o.dropped)
 	o.files.dropped = dropped
+	o.keys.named = len(o.Recipients)+len(o.files.recipients) > 0
 	for _, key := range withoutKeys(dropped, slices.Concat(had, agent.Flags(installed, "--node-files-recipient"))) {
 		o.Warn(warning.Note(warning.State, "nothing to drop, because no installed agent encrypts for %s", key))
 	}
@@ -38,17 +39,19 @@ func (o *agentOptions) keepRecipients(installed corev1.PodSpec) error {
 		return nil
 	}
 	all := keysOf(slices.Concat(had, o.Recipients))
+	if o.takesOnlyNamedKeys(installed) {
+		if len(had) > 0 && len(o.Recipients) == 0 {
+			return unnamedKeys("--recipient", had)
+		}
+		all = keysOf(o.Recipients)
+		o.sayDropped("--recipient", withoutKeys(had, all))
+	}
 	o.Recipients = withoutKeys(all, dropped)
 	if len(o.Recipients) == 0 && len(all) > 0 {
 		return cli.Usagef("--drop-recipient would leave no key that opens the backup").Hint("name the new key too: %s", rerun.Set("--recipient", rerun.Key))
 	}
+	o.keys.rekeyed = o.leavesArchive(installed) && len(withoutKeys(had, o.Recipients)) > 0
 	return nil
-}
-
-// keepsArchive reports whether the new agents go on with the archive of the installed ones.
-func (o *agentOptions) keepsArchive(installed corev1.PodSpec) bool {
-	sameName := o.ArchiveName == "" || o.ArchiveName == agent.Flag(installed, "--archive-name")
-	return sameName && o.Location == agent.Flag(installed, "--archive")
 }
 
 // otherArchive refuses a flag that would end an archive's protection.

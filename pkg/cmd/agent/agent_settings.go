@@ -24,7 +24,6 @@ func (o *installOptions) settle(site *agentSite) error {
 			return err
 		}
 	}
-	o.key.named = namedKeys{keysOf(o.Recipients), keysOf(o.files.recipients)}
 	if err := o.keepRecipients(pod); err != nil {
 		return err
 	}

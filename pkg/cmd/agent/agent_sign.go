@@ -32,6 +32,8 @@ type signingFacts struct {
 	installed agent.Installed
 	stays     bool         // the installed agents write this archive
 	enters    bool         // they move into an archive that a copy has encrypted anew
+	rekeyed   bool         // they move into another archive, and leave a recipient behind
+	unlisted  bool         // this machine doesn't use the store
 	bases     []store.Base // of the archive; none if this machine doesn't use the store
 	noted     []string     // what the key files have as this archive's writer; "" for an entry without one
 	// read returns the key in a Secret.
@@ -54,23 +56,29 @@ func (f signingFacts) unsigned() bool {
 	return byAgents || slices.Contains(f.noted, "") || slices.ContainsFunc(f.bases, func(b store.Base) bool { return b.Signer == nil })
 }
 
-// replacesKey reports whether the agents move into a copy that has another signing key than theirs.
+// replacesKey reports whether the agents move into a copy that has another signing key than theirs. If no signature is seen
+// there, they get a new key along with new recipients, because the old recipients can read the old one in the backups.
 func (f signingFacts) replacesKey() bool {
 	signers := store.SignersOf(f.bases)
+	if len(signers) == 0 {
+		return f.rekeyed && f.installed.SignKey != nil
+	}
 	own := func(key ed25519.PublicKey) bool { return store.WriterText(key) == f.installed.Options().Writer }
-	other := len(signers) > 0 && !slices.ContainsFunc(signers, own)
-	return f.enters && f.installed.SignKey != nil && other
+	return f.enters && f.installed.SignKey != nil && !slices.ContainsFunc(signers, own)
 }
 
 // chooseSigning decides whether the agents sign, and with which key. New agents do. Those that go on with an unsigned archive
 // do only with --sign, because its earlier backups are then no longer read.
 func (o *installOptions) chooseSigning(f signingFacts) (s signing, err error) {
 	own, asked := agent.SignSecret(o.name), o.sign && o.flags.Changed("sign")
+	usersSecret := o.signFrom != own || f.installed.UsersSignKey
 	switch {
 	case !o.sign && f.signed():
 		return s, otherArchive("--sign=false", "signed")
 	case !o.sign:
 		return s, nil
+	case usersSecret && o.inheritsOldSignKey():
+		return s, o.refuseOldSignKey(f.id)
 	case o.signFrom != "" && (o.signFrom != own || o.flags.Changed("sign-key-from")):
 		s.secret = o.signFrom
 	case !asked && f.unsigned() && !f.signed():
@@ -119,10 +127,17 @@ func (o *installOptions) newSigner(f signingFacts, asked bool) (ed25519.PrivateK
 			identities = append(identities, file.identities...)
 		}
 	}
+	signers := store.Signers(identities, f.id)
 	if f.replacesKey() && !asked {
-		return nil, cli.Usagef("this copy is signed with a key that the agents don't have").Hints(
-			command.Textf("pass the key file that was given to copy for its new key: %s", rerun.Set("--identity", rerun.File)),
-			command.Textf("or put the file of its --sign-key into a Secret: %s", rerun.Set("--sign-key-from", rerun.Secret)))
+		byFile := command.Textf("pass the key file that was given to copy for its new key: %s", rerun.Set("--identity", rerun.File))
+		bySecret := command.Textf("or put the file of its --sign-key into a Secret: %s", rerun.Set("--sign-key-from", rerun.Secret))
+		switch {
+		case f.signed():
+			return nil, cli.Usagef("this copy is signed with a key that the agents don't have").Hints(byFile, bySecret)
+		case f.unlisted && len(signers) == 0:
+			return nil, cli.Usagef("the agents need a new signing key, and it is not known whether a copy has signed this archive").Hints(
+				byFile, bySecret, command.Textf("or, if the archive is empty, create a key: %s", rerun.Add("--sign")))
+		}
 	}
 	if f.signed() && !asked && o.key.fresh == nil {
 		return nil, cli.Usagef("this archive is signed, and its readers would not know a new signing key").Hints(
@@ -130,7 +145,7 @@ func (o *installOptions) newSigner(f signingFacts, asked bool) (ed25519.PrivateK
 			command.Textf("or with the key in your own Secret: %s", rerun.Set("--sign-key-from", rerun.Secret)),
 			command.Textf("or create a new key, which readers then need as --trusted-writer: %s", rerun.Add("--sign")))
 	}
-	if signers := store.Signers(identities, f.id); len(signers) > 0 {
+	if len(signers) > 0 {
 		return signers[0], nil
 	}
 	_, key, err := ed25519.GenerateKey(nil)
@@ -139,7 +154,7 @@ func (o *installOptions) newSigner(f signingFacts, asked bool) (ed25519.PrivateK
 
 // protect refuses agents that would weaken their archive, and adds the signing key to a request whose store was tried.
 func (o *installOptions) protect(ctx context.Context, site *agentSite, id store.ArchiveID, r *agent.Request) (err error) {
-	f := signingFacts{id: id, installed: site.installed, noted: o.key.writersOf(o.place, id)}
+	f := signingFacts{id: id, installed: site.installed, noted: o.key.writersOf(o.place, id), rekeyed: o.keys.rekeyed, unlisted: r.Store.Bucket == nil}
 	if template := site.installed.Template(); template != nil {
 		f.stays = o.keepsArchive(template.Spec)
 	}
@@ -162,7 +177,7 @@ func (o *installOptions) protect(ctx context.Context, site *agentSite, id store.
 		}
 		f.enters = copied.Recipients != "" && !f.stays && site.installed.Template() != nil
 		if f.enters && !o.NoEncryption {
-			if err := o.enterCopy(copied, r); err != nil {
+			if err := o.enterCopy(copied); err != nil {
 				return err
 			}
 		}
@@ -186,17 +201,25 @@ func (o *installOptions) protect(ctx context.Context, site *agentSite, id store.
 func (s signing) addTo(r *agent.Request, id store.ArchiveID, keys store.Keys) (err error) {
 	r.Options.SignKey, r.Options.Writer = s.secret, s.writer()
 	if s.create {
-		block, err := ssh.MarshalPrivateKey(s.key, cli.CommandName+" agent")
+		r.SignKey, err = s.pem()
 		if err != nil {
-			return fmt.Errorf("make a signing key: %w", err)
+			return err
 		}
-		r.SignKey = pem.EncodeToMemory(block)
 	}
 	if s.key != nil && r.Archive != nil {
 		keys.Trusted = []ed25519.PublicKey{store.PublicSigningKey(s.key)}
 		r.Archive, err = store.NewArchive(r.Store.Bucket, id, keys)
 	}
 	return err
+}
+
+// pem returns the private key as a Secret has it.
+func (s signing) pem() ([]byte, error) {
+	block, err := ssh.MarshalPrivateKey(s.key, cli.CommandName+" agent")
+	if err != nil {
+		return nil, fmt.Errorf("make a signing key: %w", err)
+	}
+	return pem.EncodeToMemory(block), nil
 }
 
 // writer returns the public key, or "".
@@ -220,9 +243,11 @@ func (s signing) view(screen *render.Screen, wanted bool) {
 		screen.Fact("signs", "with the key in Secret "+s.secret)
 	}
 	if s.orphans {
-		screen.Note("earlier backups lack this signature: the agents don't prune them, and unsigned ones are read only with --overrule unprotected", render.Warn)
+		screen.Note(orphansText, render.Warn)
 	}
 }
+
+const orphansText = "earlier backups lack this signature: the agents don't prune them, and unsigned ones are read only with --overrule unprotected"
 
 // checkOwnSignKey refuses a signing key on this machine, which the agents can't read.
 func (o *agentOptions) checkOwnSignKey() error {

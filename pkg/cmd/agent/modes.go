@@ -45,7 +45,7 @@ func declareManifest(s *cli.Session, c *cobra.Command) {
 		cli.Mode{Name: "with --alerts", On: cli.With("alerts"), Uses: "archive-etcd archive-name every prove-every rule-file"},
 		cli.Mode{Name: "without --alerts", On: cli.Without("alerts"), Uses: "defrag image node"},
 		cli.Mode{Name: "with --defrag", On: cli.With("defrag"), Uses: cronJobFlags, Refuses: "archive"},
-		cli.Mode{Name: "without --alerts and --defrag", On: cli.Without("alerts defrag"), Uses: "follow " + daemonFlags + " " + podFlags},
+		cli.Mode{Name: "without --alerts and --defrag", On: cli.Without("alerts defrag"), Uses: "follow sign trusted-writer " + daemonFlags + " " + podFlags},
 		cli.Mode{Name: "with a folder as archive, and without --node", Uses: "shared-folder", On: func(l cli.Line) bool {
 			return !l.Has("alerts defrag node") && namesFolder(l)
 		}},

@@ -50,7 +50,7 @@ func TestManifestChecksClusterUID(t *testing.T) {
 	api := clitest.Cluster(t, "kubeadm")
 	api.Add(`{apiVersion: v1, kind: Namespace, metadata: {name: kube-system, uid: ours}}`)
 	withUID := api.Start(t)
-	for _, mode := range []string{"--defrag", "--archive /mnt --archive-name a --no-encryption"} {
+	for _, mode := range []string{"--defrag", "--archive /mnt --archive-name a --no-encryption --sign=false"} {
 		for flags, want := range map[string]string{
 			"--cluster-uid ours --server " + withUID:    "",
 			"--cluster-uid other --server " + withUID:   "this is another cluster",
