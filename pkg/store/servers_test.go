@@ -84,6 +84,8 @@ func contractOfProgram(t *testing.T, set binaries.Set, lock bool, command func(b
 		s := versionedSite{t, "http://" + address + "/versions/a+b%20c", keys, tick}
 		newBucketOfServer(s, "versions", lock)(s3types.BucketVersioningStatusEnabled)
 		contractOfVersions(t, s)
+		s.location = "http://" + address + "/versions/nodes"
+		contractOfOldNodeObjects(s)
 	})
 	t.Run("suspended", func(t *testing.T) {
 		s := versionedSite{t, "http://" + address + "/suspended", keys, tick}

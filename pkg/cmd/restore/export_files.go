@@ -29,6 +29,7 @@ type exportedFiles struct {
 	Node      string               `json:"node"`
 	Stored    time.Time            `json:"stored"`
 	Object    string               `json:"object"`
+	Removed   time.Time            `json:"removed,omitzero"` // when the object was deleted or overwritten, if this is its old version
 	Files     []string             `json:"files"`
 	Size      int64                `json:"size"` // of the files, in bytes
 	LeftOut   []nodefiles.Omission `json:"leftOut,omitempty"`
@@ -81,7 +82,7 @@ func (o *exportOptions) exportFiles(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	set, from, passed, err := nodefiles.OpenFirst(ctx, a.Archive, versions)
+	set, from, passed, err := nodefiles.OpenFirst(ctx, versions)
 	if errors.Is(err, store.ErrSealed) {
 		return command.WithHint(err, "pass the private key for the node files, which may be another than the archive's: %s", rerun.Set("--identity", rerun.File))
 	}
@@ -92,8 +93,8 @@ func (o *exportOptions) exportFiles(ctx context.Context) (err error) {
 	if err := o.commit(ctx, file, func(w io.Writer) error { return writeTar(w, set, compress) }); err != nil {
 		return command.WithHint(err, "nothing was written; choose another file: %s", rerun.Set("--node-files-out", rerun.File))
 	}
-	r := exportedFiles{Path: o.tar, Node: from.Node, Stored: nodefiles.When(from), Object: from.String(), Size: set.Size(), LeftOut: set.LeftOut, Origin: a.Origin()}
-	r.Encrypted = o.encrypts()
+	r := exportedFiles{Path: o.tar, Node: from.Node, Stored: nodefiles.When(from.Stored), Object: from.String(), Size: set.Size(), LeftOut: set.LeftOut}
+	r.Removed, r.Origin, r.Encrypted = from.Removed, a.Origin(), o.encrypts()
 	for _, f := range set.Files {
 		r.Files = append(r.Files, f.Path)
 	}
@@ -109,26 +110,29 @@ func (o *exportOptions) exportFiles(ctx context.Context) (err error) {
 	})
 }
 
-// versions returns those that the flags may mean, the newest first. There is at least one.
-func (o *exportOptions) versions(ctx context.Context, a *store.Archive, at time.Time) ([]nodefiles.Stored, error) {
-	all, err := nodefiles.List(ctx, a)
+// versions returns those that the flags may mean, in the order in which a rebuild tries them. There is at least one.
+func (o *exportOptions) versions(ctx context.Context, a *store.Archive, at time.Time) ([]nodefiles.Offer, error) {
+	offers, err := nodefiles.ListOffers(ctx, a)
 	if err != nil {
 		return nil, err
 	}
+	all := offers.All
 	var nodes []string
-	for _, s := range nodefiles.Newest(all) {
+	for _, s := range all {
 		nodes = append(nodes, s.Node)
 	}
-	switch {
+	switch nodes = slices.Compact(slices.Sorted(slices.Values(nodes))); {
 	case len(all) == 0:
-		return nil, command.WithHint(fmt.Errorf("archive %s has no node files", command.Quote(a.Location())),
-			"only agents store them; while the cluster runs, turn that on: %s", command.New(command.Kubernetes, "agent", "install", "--store-node-files"))
+		turnOn := command.Textf("only agents store them; while the cluster runs, turn that on: %s",
+			command.New(command.Kubernetes, "agent", "install", "--store-node-files"))
+		return nil, command.WithHints(fmt.Errorf("archive %s has no node files", command.Quote(a.Location())), append(waysToOldFiles(offers.Unlisted), turnOn)...)
 	case o.node != "" && !slices.Contains(nodes, o.node):
 		return nil, cli.RunThis(cli.Usagef("--node: the archive has no files of %q; use one of %s", o.node, strings.Join(nodes, ", ")), rerun.Set("--node", rerun.Node))
 	}
-	all = slices.DeleteFunc(all, func(s nodefiles.Stored) bool { return o.node != "" && s.Node != o.node })
-	oldest := nodefiles.When(all[len(all)-1])
-	if all = slices.DeleteFunc(all, func(s nodefiles.Stored) bool { return !at.IsZero() && nodefiles.When(s).After(at) }); len(all) == 0 {
+	when := func(s nodefiles.Offer) time.Time { return nodefiles.When(s.Stored) }
+	all = slices.DeleteFunc(all, func(s nodefiles.Offer) bool { return o.node != "" && s.Node != o.node })
+	oldest := when(slices.MinFunc(all, func(a, b nodefiles.Offer) int { return when(a).Compare(when(b)) }))
+	if all = slices.DeleteFunc(all, func(s nodefiles.Offer) bool { return !at.IsZero() && when(s).After(at) }); len(all) == 0 {
 		return nil, command.WithHint(fmt.Errorf("the oldest node files were stored later than --at, at %s", render.Time(oldest)),
 			"choose a later time: %s", rerun.Set("--at", rerun.Moment))
 	}
@@ -145,6 +149,9 @@ func writeTar(w io.Writer, set *nodefiles.Set, compress bool) error {
 
 func (r exportedFiles) view(s *render.Screen) {
 	s.Fact("stored", whenAgo(s, r.Stored))
+	if !r.Removed.IsZero() {
+		s.Fact("from", "an old version in the bucket; deleted or overwritten at "+whenAgo(s, r.Removed))
+	}
 	s.Fact("contains", etcd.Count(len(r.Files), "file")+", "+render.Bytes(r.Size))
 	for _, o := range r.LeftOut {
 		if !o.Irreplaceable {

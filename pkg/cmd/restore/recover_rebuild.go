@@ -20,6 +20,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // rebuildFlags are the flags of "kubectl etcd recover --rebuild".
@@ -63,6 +64,11 @@ func (o *recoverOptions) completeRebuild() error {
 
 // runRebuild is recover --rebuild. It uses no kubeconfig: that cluster is gone, and another one must not be asked.
 func (o *recoverOptions) runRebuild(ctx context.Context) error {
+	return o.rebuildOn(ctx, o.openMachine)
+}
+
+// rebuildOn checks the backup's flags and files, and only then opens the machine.
+func (o *recoverOptions) rebuildOn(ctx context.Context, open func(context.Context) (*rebuild.Machine, error)) error {
 	if !o.source.spec.NamesArchive() && o.source.spec.NamesBackup() && o.rebuild.files == "" {
 		return o.missingFiles(ctx)
 	}
@@ -85,7 +91,7 @@ func (o *recoverOptions) runRebuild(ctx context.Context) error {
 		}
 		defer request.File.Close() //nolint:errcheck // only read
 	}
-	machine, err := o.openMachine(ctx)
+	machine, err := open(ctx)
 	if err != nil {
 		return err
 	}
@@ -225,14 +231,31 @@ func (o *recoverOptions) explainRebuild(err error) error {
 		}[refusal.Choose])
 	case refusal != nil:
 		return command.WithHints(err, command.Textf("%s", refusal.Next), again)
-	case errors.As(err, &rejection) && strings.Contains(rejection.Next, "--node-files"):
-		return command.WithHint(err, "%s: %s", rejection.Next, rerun.Set("--node-files", rerun.File))
-	case rejection != nil:
-		return command.WithHint(err, "%s", rejection.Next)
+	case errors.As(err, &rejection):
+		return command.WithHints(err, append(waysToOldFiles(rejection.Unlisted), wayPastRejection(rejection))...)
 	case errors.Is(err, recover.ErrReturned):
 		return command.WithHints(err, command.Textf("on the machine, find the cause in /var/log/pods, or in the kubelet's log: journalctl -u kubelet"), again)
 	case errors.As(err, &unfinished) && !errors.As(err, new(*nodecheck.ObstacleError)):
 		return command.WithHint(err, "remove the cause, then run this again: %s", rerun.Same())
 	}
 	return err
+}
+
+func wayPastRejection(r *rebuild.Rejection) command.Text {
+	if strings.Contains(r.Next, "--node-files") {
+		return command.Textf("%s: %s", r.Next, rerun.Set("--node-files", rerun.File))
+	}
+	return command.Textf("%s", r.Next)
+}
+
+// waysToOldFiles returns the hint for a bucket whose old versions could not be listed, or none if unlisted is nil.
+func waysToOldFiles(unlisted error) []command.Text {
+	const mayExist = "if node files were deleted, the bucket may have old versions"
+	switch {
+	case unlisted == nil:
+		return nil
+	case errors.Is(unlisted, store.ErrDenied):
+		return []command.Text{command.Textf(mayExist + "; to use them, allow the store's keys s3:ListBucketVersions and s3:GetObjectVersion")}
+	}
+	return []command.Text{command.Textf(mayExist+", but the search failed (%v); to search again: %s", unlisted, rerun.Same())}
 }

@@ -10,12 +10,15 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 func (o *recoverOptions) printRebuildPlan(ctx context.Context, whole *rebuild.MachinePlan) error {
@@ -30,13 +33,29 @@ func (o *recoverOptions) printRebuildPlan(ctx context.Context, whole *rebuild.Ma
 		loss, _ := archive.Loss(ctx) // damage after the restore point does not prevent the restore, and the view says so
 		lost = undoneInArchive(archive, loss, 0)
 	}
+	if archive != nil && !archive.Archive.AsOf().IsZero() { // more may have reached the archive since
+		lost.unlisted, lost.why = true, "the bucket is read as it was at "+render.Time(archive.Archive.AsOf())
+	}
 	return o.ShowPlan(func(s *render.Screen) {
 		viewRebuildPlan(s, plan, func() { o.viewRebuildSource(s, plan, archive) })
 		lost.view(s)
+		o.viewLaterState(s, plan.Later)
 		if o.dryRun {
 			cli.NothingChanged(s)
 		}
 	})
+}
+
+// viewLaterState shows how to rebuild from the bucket as it is now. later may be nil.
+func (o *recoverOptions) viewLaterState(s *render.Screen, later *source.PresentState) {
+	if later == nil {
+		return
+	}
+	typed := input.WithoutLogin(o.source.spec.Archive.Location)
+	present := store.WithoutAsOf(typed)
+	s.Finding(render.Warn, "", "The bucket now has a later state, of "+whenAgo(s, later.Time)+".")
+	s.Note("to rebuild from that one, if you trust what was written since:", render.Plain)
+	s.Command(rerun.Set("--archive", rerun.From(&present)).Without(typed, "--at", "--to-revision", "--timeline").Add("--latest").With(o.HintFlags))
 }
 
 // viewRebuildSource shows the state that a rebuild restores. archive may be nil.

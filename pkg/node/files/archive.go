@@ -72,31 +72,6 @@ func Open(ctx context.Context, a *store.Archive, s Stored) (*Set, error) {
 	return set, nil
 }
 
-// OpenFirst opens the first of some versions that lacks nothing irreplaceable, or else the first that it can open.
-// passed says what is wrong with each version before that one. The error is that of the first if it can open none.
-func OpenFirst(ctx context.Context, a *store.Archive, versions []Stored) (set *Set, from Stored, passed []error, err error) {
-	var problems []error
-	for _, s := range versions {
-		one, err := Open(ctx, a, s)
-		switch {
-		case err == nil && len(one.Lacks()) == 0:
-			return one, s, problems, nil
-		case err == nil:
-			if set == nil {
-				set, from, passed = one, s, slices.Clone(problems)
-			}
-			err = fmt.Errorf("%s lacks %s", s, one.Lacks()[0])
-		case !unusable(err) && !errors.Is(err, store.ErrSealed):
-			return nil, Stored{}, nil, err
-		}
-		problems = append(problems, err)
-	}
-	if set == nil {
-		return nil, Stored{}, nil, append(problems, store.ErrNotFound)[0]
-	}
-	return set, from, passed, nil
-}
-
 // unusable reports whether an error is about one object, and not about the store or our keys.
 func unusable(err error) bool {
 	return errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrOrigin) || errors.Is(err, store.ErrNotFound)

@@ -161,15 +161,16 @@ func TestOpenFirstSkipsWhatIsOfNoUse(t *testing.T) {
 	})
 	must(t, err)
 
-	a, all := s.open(store.Keys{Identities: []age.Identity{s.key}, Trusted: []ed25519.PublicKey{public}}), s.list()
-	_, from, passed, err := nodefiles.OpenFirst(t.Context(), a, all)
+	offers, err := nodefiles.ListOffers(t.Context(), s.open(store.Keys{Identities: []age.Identity{s.key}, Trusted: []ed25519.PublicKey{public}}))
+	must(t, err)
+	_, from, passed, err := nodefiles.OpenFirst(t.Context(), offers.All)
 	if err != nil || from.String() != good.String() || len(passed) != 4 {
 		t.Fatalf("opened %s, after %v: %v", from, passed, err)
 	}
 	if !errors.Is(passed[0], store.ErrDamaged) || !errors.Is(passed[1], store.ErrOrigin) || !errors.Is(passed[2], store.ErrOrigin) {
 		t.Errorf("passed over %v", passed)
 	}
-	if _, from, passed, err = nodefiles.OpenFirst(t.Context(), a, all[:4]); err != nil || from.String() != incomplete.String() || len(passed) != 3 {
+	if _, from, passed, err = nodefiles.OpenFirst(t.Context(), offers.All[:4]); err != nil || from.String() != incomplete.String() || len(passed) != 3 {
 		t.Errorf("without a complete one: opened %s, after %v: %v", from, passed, err)
 	}
 }

@@ -3,6 +3,7 @@ package rebuild
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -42,14 +44,25 @@ func readSnapshot(ctx context.Context, from *source.Restorable, candidates []Can
 	return b, b.choose(ctx, data, candidates, now)
 }
 
-// readArchive is [readSnapshot] for a state of an archive. Without candidates, it takes those of the archive. The data is
-// kept in scratch meanwhile, encrypted.
-func readArchive(ctx context.Context, from *source.Plan, scratch string, candidates []Candidate, now time.Time) (_ *Backup, err error) {
-	if candidates == nil {
-		if candidates, err = StoredFiles(ctx, from.Archive); err != nil {
-			return nil, err
-		}
+// readArchive is [readSnapshot] for a state of an archive. Without candidates, it takes those of the archive and of the bucket's
+// old versions.
+func readArchive(ctx context.Context, from *source.Plan, scratch string, candidates []Candidate, now time.Time) (*Backup, error) {
+	if candidates != nil {
+		return fitArchive(ctx, from, scratch, candidates, now)
 	}
+	offers, err := nodefiles.ListOffers(ctx, from.Archive)
+	if err != nil {
+		return nil, err
+	}
+	b, err := fitArchive(ctx, from, scratch, offeredFiles(offers.All), now)
+	if rejection, ok := errors.AsType[*Rejection](err); ok && rejection.Reason != Unsupported {
+		rejection.Unlisted = offers.Unlisted
+	}
+	return b, err
+}
+
+// fitArchive chooses among the candidates. The data is kept in scratch meanwhile, encrypted.
+func fitArchive(ctx context.Context, from *source.Plan, scratch string, candidates []Candidate, now time.Time) (_ *Backup, err error) {
 	if len(candidates) == 0 { // there is no need to download anything
 		return nil, fmt.Errorf("%w: %w", recover.ErrRefused, new(Fit).Err())
 	}

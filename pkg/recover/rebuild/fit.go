@@ -24,6 +24,8 @@ type FilesOrigin struct {
 	Node string    `json:"node,omitempty"`
 	Time time.Time `json:"time,omitzero"`
 	Name string    `json:"name"` // of the object or the tar file
+	// Removed is when the object was deleted or overwritten, if the files are from an old version in the bucket.
+	Removed time.Time `json:"removed,omitzero"`
 }
 
 // String returns for example "node0 at 2026-01-02T12:00:00Z", or "files.tar".
@@ -31,7 +33,11 @@ func (o FilesOrigin) String() string {
 	if o.Node == "" {
 		return o.Name
 	}
-	return o.Node + " at " + o.Time.UTC().Format(time.RFC3339)
+	text := o.Node + " at " + o.Time.UTC().Format(time.RFC3339)
+	if !o.Removed.IsZero() {
+		text += " (an old version in the bucket; deleted or overwritten at " + o.Removed.UTC().Format(time.RFC3339) + ")"
+	}
+	return text
 }
 
 // Fit is the answer of [ChooseFiles].
@@ -54,8 +60,9 @@ type Fit struct {
 	Unrecognised bool `json:"-"`
 }
 
-// ChooseFiles returns the newest set that fits the last revision of data, which must not decrypt its values. It opens no set
-// after that one. now is only for the CAs' expiry. The error is that of reading; see [Fit.Err] for the answer.
+// ChooseFiles returns the newest set that fits the last revision of data, which must not decrypt its values. Deleted sets
+// come last. It opens no set after that one. now is only for the CAs' expiry.
+// The error is that of reading; see [Fit.Err] for the answer.
 func ChooseFiles(ctx context.Context, data past.Source, candidates []Candidate, now time.Time) (*Fit, error) {
 	b, err := readBackup(ctx, data)
 	if err != nil {
@@ -68,7 +75,9 @@ func ChooseFiles(ctx context.Context, data past.Source, candidates []Candidate, 
 		return r, err
 	}
 	var reserve *Fit // the newest set that lacks only the key of the tokens
-	for _, c := range slices.SortedStableFunc(slices.Values(candidates), func(a, b Candidate) int { return b.Time.Compare(a.Time) }) {
+	for _, c := range slices.SortedStableFunc(slices.Values(candidates), inTurn) {
+		// Another version of a damaged object takes its place.
+		r.Rejected = slices.DeleteFunc(slices.Clone(r.Rejected), func(r Rejection) bool { return r.Reason == Damaged && r.Origin.Name == c.Name })
 		t := &trial{backup: b, now: now}
 		err := t.run(ctx, c)
 		rejection, rejected := errors.AsType[*Rejection](err)
@@ -77,6 +86,8 @@ func ChooseFiles(ctx context.Context, data past.Source, candidates []Candidate, 
 			return r.with(c, t), nil
 		case !rejected:
 			return nil, err
+		case rejection.Reason == Damaged && slices.ContainsFunc(r.Rejected, func(r Rejection) bool { return r.Origin.Name == c.Name }):
+			continue // it has overwritten a version that says more
 		case rejection.Reason == OtherTokens && reserve == nil: // the tokens may have been invalid for years
 			t.caveats = append(t.caveats, rejection.Problem+"; "+rejection.Next)
 			reserve = r.with(c, t)

@@ -15,7 +15,10 @@ type Candidate struct {
 	Node string
 	Time time.Time // only for the order
 	Name string    // of the object or the tar file
-	// Open's errors are those of [files.Open].
+	// Removed and Deleted are those of a [files.Offer].
+	Removed time.Time
+	Deleted bool
+	// Open's errors are those of [files.Offer.Open].
 	Open func(context.Context) (*nodefiles.Set, error)
 }
 
@@ -24,7 +27,8 @@ func GivenFiles(name string, set *nodefiles.Set) []Candidate {
 	return []Candidate{{Name: name, Open: func(context.Context) (*nodefiles.Set, error) { return set, nil }}}
 }
 
-// StoredFiles returns all sets of all nodes in an archive.
+// StoredFiles returns all sets of all nodes that an archive has. A rebuild also tries the bucket's old versions, but those
+// expire, and so don't make an archive complete.
 func StoredFiles(ctx context.Context, a *store.Archive) (candidates []Candidate, err error) {
 	list, err := nodefiles.List(ctx, a)
 	for _, s := range list {
@@ -35,7 +39,27 @@ func StoredFiles(ctx context.Context, a *store.Archive) (candidates []Candidate,
 	return candidates, err
 }
 
-func (c Candidate) origin() FilesOrigin { return FilesOrigin{c.Node, c.Time, c.Name} }
+func offeredFiles(offers []nodefiles.Offer) (candidates []Candidate) {
+	for _, o := range offers {
+		candidates = append(candidates, Candidate{
+			Node: o.Node, Time: nodefiles.When(o.Stored), Name: o.String(), Removed: o.Removed, Deleted: o.Deleted, Open: o.Open,
+		})
+	}
+	return candidates
+}
+
+// inTurn orders candidates as [files.Offers] does.
+func inTurn(a, b Candidate) int {
+	switch {
+	case a.Deleted == b.Deleted:
+		return b.Time.Compare(a.Time)
+	case a.Deleted:
+		return 1
+	}
+	return -1
+}
+
+func (c Candidate) origin() FilesOrigin { return FilesOrigin{c.Node, c.Time, c.Name, c.Removed} }
 
 // open returns a *Rejection if the error is the set's own. After any other, an older set must not be taken in its place.
 func (c Candidate) open(ctx context.Context) (*nodefiles.Set, error) {
@@ -43,6 +67,8 @@ func (c Candidate) open(ctx context.Context) (*nodefiles.Set, error) {
 	switch {
 	case errors.Is(err, store.ErrSealed):
 		return nil, reject(Sealed, "add a second --identity, with the private key for the node files", "none of your keys opens them")
+	case errors.Is(err, nodefiles.ErrOldDenied):
+		return nil, reject(Denied, nextVersions, "the store's keys may not read old versions")
 	case errors.Is(err, store.ErrDamaged), errors.Is(err, store.ErrOrigin), errors.Is(err, store.ErrNotFound):
 		return nil, reject(Damaged, "restore that object from a copy of the store, or "+nextTar, "%v", err)
 	}

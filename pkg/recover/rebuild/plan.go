@@ -18,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
@@ -36,6 +37,8 @@ type Plan struct {
 	Version   string      `json:"kubernetesVersion"`
 	NodeFiles FilesOrigin `json:"nodeFiles"`
 	Endpoint  Endpoint    `json:"endpoint"`
+	// Later is set if the bucket is read as it was, and has a later state now.
+	Later *source.PresentState `json:"laterState,omitempty"`
 	// OldNodes are the other Nodes of the old control plane. They count as lost.
 	OldNodes []string `json:"oldNodes,omitempty"`
 

@@ -56,14 +56,15 @@ func (r Request) job() recover.RemoteJob {
 type Machine struct {
 	Survey
 
-	target  node.Target
+	Target node.Target
+
 	program *node.Binary
 	listen  recover.Listener
 }
 
 // Open copies this program to a machine, and looks at it. listen gets the progress of all later calls too.
 func Open(ctx context.Context, target node.Target, program *node.Binary, listen recover.Listener) (*Machine, error) {
-	m := &Machine{target: target, program: program, listen: listen}
+	m := &Machine{Target: target, program: program, listen: listen}
 	failed := program.Install(ctx, []node.Target{target}, recover.Program, listen.Step, func(int) error {
 		a, err := m.ask(ctx, request{Op: opSurvey})
 		if m.Survey = a.Survey; !m.Now.IsZero() {
@@ -145,7 +146,7 @@ func explainKubelet(found []nodecheck.Obstacle) []nodecheck.Obstacle {
 
 // nodes opens the prepared machine as the only node of a recovery.
 func (m *Machine) nodes(ctx context.Context) ([]*recover.Remote, error) {
-	nodes, failed := recover.OpenNodes(ctx, []node.Target{{Name: m.target.Name, Shell: m.target.Shell}}, m.program, m.listen.Step)
+	nodes, failed := recover.OpenNodes(ctx, []node.Target{{Name: m.Target.Name, Shell: m.Target.Shell}}, m.program, m.listen.Step)
 	return nodes, errors.Join(failed...)
 }
 

@@ -26,6 +26,7 @@ type MachinePlan struct {
 
 	machine *Machine
 	request Request
+	later   *source.PresentState
 }
 
 // OtherError refuses a machine whose rebuild was begun with another request.
@@ -117,6 +118,7 @@ func (p *MachinePlan) planAnew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.Plan.Later = p.later
 	r.Progress.Step("checking the machine, and that no old node answers")
 	if err := m.check(ctx, p.Plan, *r); err != nil {
 		return err
@@ -131,11 +133,11 @@ func (p *MachinePlan) readBackup(ctx context.Context) (*Backup, error) {
 	if r.File != nil {
 		return readSnapshot(ctx, r.File, r.Files, r.Now())
 	}
-	archive, err := source.PlanArchive(ctx, r.Source, r.Moment)
+	archive, later, err := source.PlanWithPresent(ctx, r.Source, r.Moment)
 	if err != nil {
 		return nil, err
 	}
-	p.Archive, r.Highest = archive, archive.Highest
+	p.Archive, p.later, r.Highest = archive, later, archive.Highest
 	return readArchive(ctx, archive, r.Source.Scratch, r.Files, r.Now())
 }
 

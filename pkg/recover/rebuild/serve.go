@@ -52,7 +52,7 @@ const (
 var call = node.Call[request, answer]{Args: []string{"recover", "serve", Argument}}
 
 func (m *Machine) ask(ctx context.Context, r request) (answer, error) {
-	return call.Ask(ctx, node.Callee{Shell: m.target.Shell, Program: recover.Program}, answerLimit, r)
+	return call.Ask(ctx, node.Callee{Shell: m.Target.Shell, Program: recover.Program}, answerLimit, r)
 }
 
 // Prove tests the control plane after the recovery in a journal.
