@@ -121,7 +121,8 @@ func (o *exportOptions) versions(ctx context.Context, a *store.Archive, at time.
 	for _, s := range all {
 		nodes = append(nodes, s.Node)
 	}
-	switch nodes = slices.Compact(slices.Sorted(slices.Values(nodes))); {
+	nodes = slices.Compact(slices.Sorted(slices.Values(nodes)))
+	switch {
 	case len(all) == 0:
 		turnOn := command.Textf("only agents store them; while the cluster runs, turn that on: %s",
 			command.New(command.Kubernetes, "agent", "install", "--store-node-files"))
@@ -132,7 +133,8 @@ func (o *exportOptions) versions(ctx context.Context, a *store.Archive, at time.
 	when := func(s nodefiles.Offer) time.Time { return nodefiles.When(s.Stored) }
 	all = slices.DeleteFunc(all, func(s nodefiles.Offer) bool { return o.node != "" && s.Node != o.node })
 	oldest := when(slices.MinFunc(all, func(a, b nodefiles.Offer) int { return when(a).Compare(when(b)) }))
-	if all = slices.DeleteFunc(all, func(s nodefiles.Offer) bool { return !at.IsZero() && when(s).After(at) }); len(all) == 0 {
+	all = slices.DeleteFunc(all, func(s nodefiles.Offer) bool { return !at.IsZero() && when(s).After(at) })
+	if len(all) == 0 {
 		return nil, command.WithHint(fmt.Errorf("the oldest node files were stored later than --at, at %s", render.Time(oldest)),
 			"choose a later time: %s", rerun.Set("--at", rerun.Moment))
 	}

@@ -170,7 +170,8 @@ func TestOpenFirstSkipsWhatIsOfNoUse(t *testing.T) {
 	if !errors.Is(passed[0], store.ErrDamaged) || !errors.Is(passed[1], store.ErrOrigin) || !errors.Is(passed[2], store.ErrOrigin) {
 		t.Errorf("passed over %v", passed)
 	}
-	if _, from, passed, err = nodefiles.OpenFirst(t.Context(), offers.All[:4]); err != nil || from.String() != incomplete.String() || len(passed) != 3 {
+	_, from, passed, err = nodefiles.OpenFirst(t.Context(), offers.All[:4])
+	if err != nil || from.String() != incomplete.String() || len(passed) != 3 {
 		t.Errorf("without a complete one: opened %s, after %v: %v", from, passed, err)
 	}
 }

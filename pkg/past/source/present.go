@@ -16,10 +16,12 @@ type PresentState struct {
 // PlanWithPresent is [PlanArchive] that also returns a later state of the same cluster, if the location has as-of, and the
 // bucket can restore that state now. Otherwise it is nil, which doesn't mean that there never was one.
 func PlanWithPresent(ctx context.Context, s Spec, m Moment) (p *Plan, later *PresentState, err error) {
-	if s.Archive, err = s.Archive.withKeys(); err != nil { // both plans need them, and a pipe can be read only once
+	s.Archive, err = s.Archive.withKeys() // both plans need them, and a pipe can be read only once
+	if err != nil {
 		return nil, nil, err
 	}
-	if p, err = PlanArchive(ctx, s, m); err != nil || p.Archive.AsOf().IsZero() {
+	p, err = PlanArchive(ctx, s, m)
+	if err != nil || p.Archive.AsOf().IsZero() {
 		return p, nil, err
 	}
 	s.step("looking for a later state in the bucket as it is now")
