@@ -65,7 +65,17 @@ func (s *s3Server) install(o *s3.Options) {
 	o.BaseEndpoint, o.EndpointResolverV2 = nil, s
 	o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
 		return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("dialect", s.handle), middleware.Before)
-	})
+	}, leaveEncodingUnsigned)
+}
+
+// leaveEncodingUnsigned lets the SDK set Accept-Encoding only after it has signed a request. Google and some proxies change
+// that header before the signature is checked: https://github.com/aws/aws-sdk-go-v2/issues/1816
+func leaveEncodingUnsigned(stack *middleware.Stack) error {
+	setEncoding, err := stack.Finalize.Remove("DisableAcceptEncodingGzip")
+	if err != nil {
+		return err
+	}
+	return stack.Finalize.Insert(setEncoding, "Signing", middleware.After)
 }
 
 // ResolveEndpoint chooses a request's host, and the region of its signature.

@@ -59,6 +59,26 @@ func refusing(answer http.HandlerFunc, unsupported func(*http.Request) bool) fun
 	}
 }
 
+// Google changes Accept-Encoding before it checks the signature. A second attempt must not sign it either.
+func TestAcceptEncodingIsNotSigned(t *testing.T) {
+	t.Parallel()
+	var requests atomic.Int32
+	bucket := openBehind(t, s3.StartFake(t), "", longLimit, func(w http.ResponseWriter, r *http.Request) bool {
+		signature, encoding := r.Header.Get("Authorization"), r.Header.Get("Accept-Encoding")
+		if !strings.Contains(signature, "SignedHeaders=") || strings.Contains(signature, "accept-encoding") || encoding != "identity" {
+			t.Errorf("%s %s accepts %q, and is signed with %q", r.Method, r.URL, encoding, signature)
+		}
+		if requests.Add(1) == 1 {
+			refusal(503, "SlowDown")(w, r)
+			return false
+		}
+		return true
+	})
+	if err := bucket.Try(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestServersThatLackSomething(t *testing.T) {
 	t.Parallel()
 	needs.Time(t, "its input is large")
