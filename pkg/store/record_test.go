@@ -2,8 +2,10 @@ package store
 
 import (
 	"errors"
+	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -92,6 +94,39 @@ func TestTryFindsVersions(t *testing.T) {
 		})
 		if err := bucket.Try(t.Context()); err != nil || bucket.KeepsDeleted(t.Context()) != test.want {
 			t.Errorf("%+v: %v", test, err)
+		}
+	}
+}
+
+func TestOnlyARuleThatFreesSpaceCounts(t *testing.T) {
+	t.Parallel()
+	const (
+		expires = "<NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays></NoncurrentVersionExpiration>"
+		tag     = "<Tag><Key>a</Key><Value>b</Value></Tag>"
+	)
+	server := s3.StartFake(t)
+	for rule, frees := range map[string]bool{
+		expires: true,
+		expires + "<Filter><Prefix></Prefix></Filter>":                                                                 true,
+		expires + "<Filter><And><Prefix>etcd/</Prefix><ObjectSizeGreaterThan>0</ObjectSizeGreaterThan></And></Filter>": true,
+		expires + "<Prefix>logs/</Prefix>":                                                                             false,
+		expires + "<Filter>" + tag + "</Filter>":                                                                       false,
+		expires + "<Filter><And><Prefix>etcd/</Prefix>" + tag + "</And></Filter>":                                      false,
+		expires + "<Filter><ObjectSizeLessThan>1024</ObjectSizeLessThan></Filter>":                                     false,
+		"<Expiration><Days>7</Days></Expiration>":                                                                      false,
+
+		strings.Replace(expires, "</NoncurrentDays>", "</NoncurrentDays><NewerNoncurrentVersions>1</NewerNoncurrentVersions>", 1): false,
+	} {
+		bucket := openBehind(t, server, "/etcd", stallLimit, func(w http.ResponseWriter, r *http.Request) bool {
+			if r.URL.Query().Has("lifecycle") {
+				_, _ = io.WriteString(w, "<LifecycleConfiguration><Rule><Status>Enabled</Status>"+rule+"</Rule></LifecycleConfiguration>")
+				return false
+			}
+			w.Header().Set("X-Amz-Version-Id", "3HL4kqtJ")
+			return true
+		})
+		if err := bucket.Try(t.Context()); err != nil || bucket.KeepsDeleted(t.Context()) == frees {
+			t.Errorf("%s: want frees = %t: %v", rule, frees, err)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -45,13 +46,36 @@ func (b *Bucket) KeepsDeleted(ctx context.Context) bool {
 // expiresVersions reports whether a rule deletes old versions below a prefix. One for a folder in it counts, because
 // that may be the archive's.
 func expiresVersions(rule s3types.LifecycleRule, prefix string) bool {
-	own := rule.Prefix //nolint:staticcheck // older rules have it
-	if f := rule.Filter; f != nil && f.And != nil {
-		own = f.And.Prefix
-	} else if f != nil && f.Prefix != nil {
-		own = f.Prefix
+	if rule.Status != s3types.ExpirationStatusEnabled || rule.NoncurrentVersionExpiration == nil {
+		return false
 	}
-	below := aws.ToString(own)
-	return rule.Status == s3types.ExpirationStatusEnabled && rule.NoncurrentVersionExpiration != nil &&
-		(strings.HasPrefix(prefix, below) || strings.HasPrefix(below, prefix))
+	if aws.ToInt32(rule.NoncurrentVersionExpiration.NewerNoncurrentVersions) > 0 {
+		return false // S3 retains that many old versions of each object, and ours have only one
+	}
+	filter := filterOf(rule)
+	if len(filter.Tags) > 0 { // our objects have none
+		return false
+	}
+	if aws.ToInt64(filter.ObjectSizeGreaterThan) > 0 || aws.ToInt64(filter.ObjectSizeLessThan) > 0 { // the others stay forever
+		return false
+	}
+	below := aws.ToString(filter.Prefix)
+	return strings.HasPrefix(prefix, below) || strings.HasPrefix(below, prefix)
+}
+
+// filterOf returns the conditions of a rule, which S3 has three ways to write.
+func filterOf(rule s3types.LifecycleRule) s3types.LifecycleRuleAndOperator {
+	all := s3types.LifecycleRuleAndOperator{Prefix: rule.Prefix} //nolint:staticcheck // older rules have it
+	f := rule.Filter
+	if f == nil {
+		return all
+	}
+	if f.And != nil {
+		return *f.And
+	}
+	all.Prefix, all.ObjectSizeGreaterThan, all.ObjectSizeLessThan = cmp.Or(f.Prefix, all.Prefix), f.ObjectSizeGreaterThan, f.ObjectSizeLessThan
+	if f.Tag != nil {
+		all.Tags = []s3types.Tag{*f.Tag}
+	}
+	return all
 }
