@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"cloud.google.com/go/auth"
@@ -16,6 +17,7 @@ import (
 	"gocloud.dev/gcerrors"
 	"google.golang.org/api/googleapi"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 )
@@ -50,7 +52,11 @@ var (
 		hint.Store.Say("pass the certificate of the CA that signed it: %s", rerun.Set("--store-ca", rerun.File)))
 	// ErrServerName means that the store's certificate is for other names.
 	ErrServerName = hint.New("the store's certificate is for another name",
-		hint.Store.Say("write one of the certificate's names as the host in the location or in AWS_ENDPOINT_URL"))
+		hint.Store.Choose(waysToServerName))
+	// ErrNoServerName means that the store's certificate has no subject alternative name, so no address fits it.
+	ErrNoServerName = hint.New("the store's certificate has no subject alternative name",
+		hint.Store.Say("give the store a new certificate that has its address as a subject alternative name (subjectAltName); "+
+			"a common name is not enough"))
 	// ErrExpired means that the store's certificate has expired or is not valid yet.
 	ErrExpired = hint.New("the store's certificate is not valid at this time",
 		hint.Store.Say("renew the store's certificate; if it has not expired, correct this machine's clock"))
@@ -76,6 +82,24 @@ var (
 			"a service account's key file in GOOGLE_APPLICATION_CREDENTIALS for gs://, AZURE_STORAGE_KEY or AZURE_TENANT_ID, "+
 			"AZURE_CLIENT_ID and AZURE_CLIENT_SECRET for azblob://"))
 )
+
+// waysToServerName lists the certificate's names, which Go's error leaves out if the host is an IP address.
+func waysToServerName(f hint.Failure) []command.Text {
+	names := "one of the certificate's names"
+	if wrong, ok := errors.AsType[x509.HostnameError](f.Err); ok {
+		names += fmt.Sprintf(" (%s)", strings.Join(namesIn(wrong.Certificate), ", "))
+	}
+	return hint.Texts("write %s as the host in the location or in AWS_ENDPOINT_URL, or add that host to the certificate", names)
+}
+
+// namesIn returns the hosts that a certificate is valid for. Its common name doesn't count.
+func namesIn(certificate *x509.Certificate) []string {
+	names := slices.Clone(certificate.DNSNames)
+	for _, address := range certificate.IPAddresses {
+		names = append(names, address.String())
+	}
+	return names
+}
 
 // failure is an error in the store's own words, with its cause.
 type failure struct{ cause, err error }
@@ -176,8 +200,11 @@ func causeOf(err error) error {
 // tlsCause returns the cause of a failed TLS handshake that won't pass by itself, or nil.
 func tlsCause(err error) error {
 	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
+	host, isOtherHost := errors.AsType[x509.HostnameError](err)
 	switch {
-	case errors.As(err, new(x509.HostnameError)):
+	case isOtherHost && len(namesIn(host.Certificate)) == 0:
+		return ErrNoServerName
+	case isOtherHost:
 		return ErrServerName
 	case isInvalid && invalid.Reason == x509.Expired:
 		return ErrExpired

@@ -2,6 +2,11 @@ package store
 
 import (
 	"cmp"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 	"github.com/kubectl-etcd/kubectl-etcd/test/s3"
 )
@@ -159,22 +165,40 @@ func TestOtherAnswerIsNoEmptyListing(t *testing.T) {
 	}
 }
 
+// withCommonNameOnly returns a self-signed certificate as openssl req makes it by default.
+func withCommonNameOnly(t *testing.T, host string) *tls.Config {
+	t.Helper()
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: host}, NotAfter: time.Now().Add(time.Hour)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
+}
+
 func TestCertificates(t *testing.T) {
 	t.Parallel()
 	ca := s3.NewCA(t)
-	start := func(host string) string {
+	start := func(config *tls.Config) string {
 		server := httptest.NewUnstartedServer(refusal(403, "AccessDenied"))
-		server.TLS, server.Config.ErrorLog = ca.Config(host), log.New(io.Discard, "", 0)
+		server.TLS, server.Config.ErrorLog = config, log.New(io.Discard, "", 0)
 		server.StartTLS()
 		t.Cleanup(server.Close)
 		return server.URL
 	}
-	right, other, plain := start("127.0.0.1"), start("store.invalid"), strings.Replace(serve(t, hangUp), "http", "https", 1)
+	right, other, plain := start(ca.Config("127.0.0.1")), start(ca.Config("store.invalid")), strings.Replace(serve(t, hangUp), "http", "https", 1)
+	nameless := start(withCommonNameOnly(t, "127.0.0.1"))
 	for _, scheme := range schemes {
+		everyRequest(t, openAt(t, scheme, nameless, ca.PEM, longLimit), ErrNoServerName)
 		everyRequest(t, openAt(t, scheme, right, ca.PEM, longLimit), ErrDenied)
 		everyRequest(t, openAt(t, scheme, right, nil, longLimit), ErrUnknownCA)
 		everyRequest(t, openAt(t, scheme, other, ca.PEM, longLimit), ErrServerName)
 		everyRequest(t, openAt(t, scheme, plain, nil, longLimit), ErrPlainHTTP)
+	}
+	wrongName := hint.Failure{Err: requests["list"](t, openAt(t, "s3", other, ca.PEM, longLimit))}
+	if way := waysToServerName(wrongName)[0].String(); !strings.Contains(way, "(store.invalid)") {
+		t.Errorf("the hint doesn't list the certificate's names: %s", way)
 	}
 	if _, err := OpenBucketWith(t.Context(), right+"/archive", false, Access{CA: []byte("no PEM"), Env: map[string]string{}}); !errors.Is(err, ErrCA) {
 		t.Errorf("%v, want ErrCA", err)
