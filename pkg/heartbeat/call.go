@@ -15,6 +15,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -23,11 +24,14 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/errno"
 )
 
-// A connection that fails is tried again, so that one lost packet wakes no one.
+// A call is tried again if the connection or the service fails, so that one lost packet or one 503 wakes no one.
 const (
 	tries      = 3
 	retryPause = 300 * time.Millisecond
 )
+
+// webPage matches the start of a whole HTML document.
+var webPage = regexp.MustCompile(`(?i)<!doctype html|<html[\s>]`)
 
 // Call sends a GET, through the proxy that the environment names. It returns nil if the service has accepted it within
 // limit. ca has certificates in PEM that are trusted besides the system's; it may be nil.
@@ -41,15 +45,21 @@ func Call(ctx context.Context, to Address, ca []byte, limit time.Duration) error
 	request.Header.Set("User-Agent", "kubectl-etcd")
 	client := newClient(ca)
 	for try := 1; ; try++ {
-		response, err := client.Do(request)
-		if err == nil {
-			defer response.Body.Close() //nolint:errcheck // only read
-			return checkAnswer(response)
-		}
-		if try == tries || deadline.Sleep(ctx, retryPause) != nil {
-			return classifyFailure(err, limit)
+		mayPass, err := callOnce(client, request, limit)
+		if !mayPass || try == tries || deadline.Sleep(ctx, retryPause) != nil {
+			return err
 		}
 	}
+}
+
+// callOnce sends a request. mayPass reports whether it has failed in a way that is worth another try.
+func callOnce(client *http.Client, request *http.Request, limit time.Duration) (mayPass bool, err error) {
+	response, err := client.Do(request)
+	if err != nil {
+		return true, classifyFailure(err, limit)
+	}
+	defer response.Body.Close() //nolint:errcheck // only read
+	return response.StatusCode/100 == 5 || response.StatusCode == http.StatusRequestTimeout, checkAnswer(response)
 }
 
 func newClient(ca []byte) *http.Client {
@@ -76,9 +86,14 @@ func checkAnswer(response *http.Response) error {
 	default:
 		return fmt.Errorf("the service refuses the call: %s", strings.TrimSpace(fmt.Sprintf("HTTP %d %s", code, http.StatusText(code))))
 	}
-	body, err := io.ReadAll(io.LimitReader(response.Body, 64))
+	body, err := io.ReadAll(io.LimitReader(response.Body, 1024))
 	if err != nil {
 		return errors.New("the service's answer broke off")
+	}
+	// Uptime Kuma answers every unknown path with its page, and so do login pages. The content type can't decide, because
+	// some services send a plain OK as text/html.
+	if webPage.Match(body) {
+		return errors.New("the service answers with a web page, so it has not counted the call: use the check's URL for pings or pushes")
 	}
 	// healthchecks.io answers these with 200: https://healthchecks.io/docs/http_api/#success-uuid
 	switch strings.TrimSpace(string(body)) {

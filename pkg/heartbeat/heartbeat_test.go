@@ -74,15 +74,18 @@ func TestOnlyACountedCallIsAccepted(t *testing.T) {
 	defer private.Close()
 	login := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("a redirect was followed") })
 	for url, want := range map[string]string{
-		answer(t, 200, "OK"):                 "",
-		answer(t, 201, "Created"):            "",
-		answer(t, 200, `{"ok":true}`):        "",
-		answer(t, 200, "OK (not found)"):     "no check with this URL",
-		answer(t, 200, "OK (rate limited)"):  "too often",
-		answer(t, 404, "Cannot GET /"+token): "HTTP 404 Not Found",
-		answer(t, 503, ""):                   "HTTP 503",
-		closed.URL + "/" + token:             "the service ",
-		private.URL + "/" + token:            "certificate is not trusted",
+		answer(t, 200, "OK"):                    "",
+		answer(t, 201, "Created"):               "",
+		answer(t, 200, `{"ok":true}`):           "",
+		answer(t, 200, "OK (not found)"):        "no check with this URL",
+		answer(t, 200, "OK (rate limited)"):     "too often",
+		answer(t, 404, "Cannot GET /"+token):    "HTTP 404 Not Found",
+		answer(t, 503, ""):                      "HTTP 503",
+		answer(t, 200, "<!DOCTYPE html>"+token): "a web page",
+		answer(t, 200, "\n<html lang=en>"):      "a web page",
+		answer(t, 200, "<p>OK</p>"):             "",
+		closed.URL + "/" + token:                "the service ",
+		private.URL + "/" + token:               "certificate is not trusted",
 
 		strings.Replace(answer(t, 200, "OK"), "http:", "https:", 1):                                "speaks http",
 		serve(t, http.RedirectHandler(login, http.StatusFound).ServeHTTP):                          "redirects",
@@ -95,6 +98,21 @@ func TestOnlyACountedCallIsAccepted(t *testing.T) {
 		leaks := strings.Contains(got, token) || strings.Contains(got, "127.0.0.1")
 		if leaks || (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestOnlyAFailureOfTheServiceIsTriedAgain(t *testing.T) {
+	for first, want := range map[int]int32{500: 2, 503: 2, 408: 2, 404: 1, 429: 1, 200: 1} {
+		var calls atomic.Int32
+		url := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			if calls.Add(1) == 1 {
+				w.WriteHeader(first)
+			}
+		})
+		err := heartbeat.Call(t.Context(), parse(t, url), nil, time.Minute)
+		if accepted := want == 2 || first == 200; calls.Load() != want || accepted != (err == nil) {
+			t.Errorf("after %d: %d calls, want %d: %v", first, calls.Load(), want, err)
 		}
 	}
 }

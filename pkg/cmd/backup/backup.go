@@ -161,6 +161,9 @@ func (o *Options) Complete(args []string) (err error) {
 	if o.toStdout() && o.Format.Structured() {
 		return cli.RunThis(cli.Usagef("-f - and -o %s both write to standard output: write the snapshot to a file", o.Output), rerun.Set("--file", rerun.File))
 	}
+	if o.toStdout() && !o.Heartbeat.Address.IsZero() {
+		return o.Heartbeat.refuseForPipe()
+	}
 	if o.toStdout() && render.Detect(o.Out, o.Getenv, o.Colors).TTY {
 		return cli.RunThis(cli.Usagef("-f - would write the database to this terminal: write it to a file"), rerun.Set("--file", rerun.File))
 	}

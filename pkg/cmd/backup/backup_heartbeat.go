@@ -42,6 +42,13 @@ func (h *Heartbeat) Complete(getenv func(string) string) (err error) {
 	return nil
 }
 
+// refuseForPipe returns the error for -f -. The program behind the pipe may still fail after it has read everything.
+func (h *Heartbeat) refuseForPipe() error {
+	off := cli.HeartbeatOff
+	return cli.Usagef("-f - can't be combined with %s, because this command can't see whether the snapshot gets stored", h.From).Hint(
+		"call the URL in your script after the whole pipeline has succeeded, and run: %s", rerun.Set("--"+cli.HeartbeatFlag, rerun.From(&off)))
+}
+
 // NewCaller returns the heartbeat of a continuous backup, or nil if it has none. file, unless it is empty, has the URL.
 func (o *Options) NewCaller(log *FollowLog, file string) (*heartbeat.Caller, error) {
 	address := func() (heartbeat.Address, error) { return o.Heartbeat.Address, nil }
