@@ -48,6 +48,25 @@ func TestStatusOfAllContexts(t *testing.T) {
 		t.Errorf("a managed cluster is no failure, but the exit code is %d:\n%s%s", code, out, errOut)
 	}
 
+	expired := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
+	defer expired.Close()
+	for _, test := range []struct {
+		flags   string
+		servers map[string]string
+		code    int
+		says    string
+	}{
+		{"", map[string]string{"prod": servers["prod"], "old": expired.URL}, cli.ExitFindings, "the login has failed"},
+		{"", map[string]string{"prod": servers["prod"], "wrong": "http://[nothing"}, cli.ExitOK, "1 of 2 clusters"},
+		{"", map[string]string{"cloud": managed, "wrong": "http://[nothing"}, cli.ExitFindings, "no cluster could be asked"},
+		{"--fail-on never", map[string]string{"old": expired.URL}, cli.ExitOK, "no cluster could be asked"},
+	} {
+		code, out, errOut := upkeep(t.Context(), "status --all-contexts --skip-backup "+test.flags, kubeconfigOf(t, test.servers))
+		if code != test.code || !strings.Contains(out, test.says) {
+			t.Errorf("%+v: exit code %d:\n%s%s", test, code, out, errOut)
+		}
+	}
+
 	servers["refuses"], servers["wrong"] = "http://"+etcdtest.FreeAddr(t), "http://[nothing"
 	reach := kubeconfigOf(t, servers)
 	code, out, errOut := upkeep(t.Context(), "status --all-contexts -o json", reach)
@@ -101,7 +120,7 @@ func TestContextsAreAskedSideBySide(t *testing.T) {
 		servers[fmt.Sprint("c", i)] = server.URL
 	}
 	code, out, errOut := upkeep(t.Context(), "status --all-contexts --timeout 30s", kubeconfigOf(t, servers))
-	if code != cli.ExitOK || strings.Count(out, "EKS hides its etcd") != count {
+	if code != cli.ExitFindings || strings.Count(out, "EKS hides its etcd") != count {
 		t.Errorf("exit code %d:\n%s%s", code, out, errOut)
 	}
 }

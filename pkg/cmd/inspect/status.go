@@ -60,8 +60,9 @@ With --on-node the API server is not needed: the members are found through the f
 is down. --ssh does that on all nodes, with a temporary copy of this program, and gives one verdict.
 
 --all-contexts asks all clusters side by side, starts no pod, and asks no question. An API server
-that doesn't answer within --timeout is critical, and a cluster that can't be asked for another
-reason is a warning. A managed cluster is only a row.
+that refuses the login or doesn't answer within --timeout is critical, and a cluster that can't be
+asked for another reason is a warning. A managed cluster is only a row. If no cluster could be
+asked, the exit code is 3.
 
 In -o json durations are seconds, and sizes are bytes.`
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
@@ -53,7 +54,18 @@ func (o *statusOptions) runAllContexts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(o.print(clusters, false), o.verdict(clusters))
+	if err := o.print(clusters, false); err != nil {
+		return err
+	}
+	if o.failOn != "never" && !anyAnswers(clusters) {
+		return cli.ExitWith(cli.ExitFindings)
+	}
+	return o.verdict(clusters)
+}
+
+// anyAnswers reports whether a member of any cluster has answered. Otherwise nothing was checked.
+func anyAnswers(clusters []clusterStatus) bool {
+	return slices.ContainsFunc(clusters, func(c clusterStatus) bool { return c.answers() > 0 })
 }
 
 // observeContexts asks all contexts side by side, and returns their clusters with the worst first.
@@ -134,6 +146,8 @@ func (o *statusOptions) notAsked(err error) clusterStatus {
 	case missing != nil && missing.Provider != "":
 		c.Provider, c.Verdict.Summary = missing.Provider, missing.Provider+" hides its etcd"
 		return c
+	case apierrors.IsUnauthorized(err):
+		c.Verdict.Level, c.Verdict.Reasons, c.Verdict.Summary = etcd.LevelCritical, []string{c.Verdict.Summary}, "the login has failed"
 	case errors.Is(err, tunnel.ErrUnreachable):
 		c.Verdict.Level, c.Verdict.Reasons, c.Verdict.Summary = etcd.LevelCritical, []string{c.Verdict.Summary}, "the API server doesn't answer"
 	case errors.Is(err, connect.ErrNeedsPods):

@@ -31,11 +31,14 @@ func viewContexts(s *render.Screen, clusters []clusterStatus) {
 	s.Gap()
 	worst, all := clusters[0], s.Count(int64(len(clusters))-counts[etcd.LevelUnmeasured], "cluster")
 	switch unwell := counts[etcd.LevelCritical] + counts[etcd.LevelWarning]; {
+	case worst.level() == etcd.LevelUnmeasured:
+		s.Result(render.Bad, string(etcd.Unknown), "every cluster hides its etcd")
+	case !anyAnswers(clusters):
+		s.Result(render.Bad, string(etcd.Unknown), "no cluster could be asked")
+		s.Next("Next", "look at one alone: "+worst.alone)
 	case unwell > 0:
 		s.Result(levelTone(worst.level()), string(etcd.Attention), fmt.Sprintf("%d of %s; the worst is %s", unwell, all, contextName(worst)))
 		s.Next("Next", "look at it alone: "+worst.alone)
-	case worst.level() == etcd.LevelUnmeasured:
-		s.Result(render.Dim, string(etcd.Unknown), "every cluster hides its etcd")
 	default:
 		s.Result(render.Good, string(etcd.Healthy), all)
 	}
