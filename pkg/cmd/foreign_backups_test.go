@@ -3,6 +3,7 @@ package cmd
 import (
 	"bytes"
 	"crypto/rand"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -204,6 +205,40 @@ func TestAWrongChecksumIsReadOnlyOnRequest(t *testing.T) {
 		t.Errorf("it offers a way that doesn't work:\n%s", output)
 	}
 	ends(t, cli.ExitDamaged, []string{"restore", file, "--out-dir", "other", "--overrule", "wrong-checksum"})
+}
+
+// One day of incremental snapshots lies after the newest full one. The copy has not kept the files' times.
+func TestIncrementalSnapshotsOfGardenerAreNamed(t *testing.T) {
+	site, server := startFileSite(t), s3.StartFake(t)
+	server.Login(t)
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	plain, _ := site.backUp(t, nil, "-f", "-")
+	const full, newest = "Full-00000000-00000100-1767090000", "Incr-00000388-00000388-1767176400.gz"
+	changes := new(packer).gzip([]byte("[]"))
+	files := []namedFile{
+		{full, []byte(plain)}, {"Incr-00000051-00000100-1767080000.gz", changes}, {"Full-00000000-00000050-1767000000", []byte(plain)},
+	}
+	for i := 1; i <= 288; i++ {
+		files = append(files, namedFile{fmt.Sprintf("Incr-%08d-%08[1]d-%d.gz", 100+i, 1767090000+300*i), changes})
+	}
+	dir := folderWith(t, files...)
+	if err := os.CopyFS(filepath.Join(server.Dir, server.Bucket, "v2"), os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	const unapplied = "288 incremental snapshots of etcd-backup-restore are not applied (the newest is " + newest
+	for _, place := range []string{dir, server.URL("v2")} {
+		output := ends(t, cli.ExitError, []string{"restore", place, "--latest", "--out-dir", filepath.Join(t.TempDir(), "out")},
+			"/"+full, "289 files with changes that only etcd-backup-restore can apply")
+		ends(t, cli.ExitOK, hinted(output), unapplied)
+	}
+	readers := site.snapshotReaders(t, filepath.Join(dir, full))
+	for _, name := range []string{"verify", "export", "at"} {
+		ends(t, cli.ExitOK, append([]string{name}, readers[name]...), unapplied)
+	}
+	ends(t, cli.ExitError, []string{"verify", folderWith(t, files[0], files[3])}, "/"+full, "1 file with changes")
+	if output := ends(t, cli.ExitOK, []string{"verify", filepath.Join(folderWith(t, files[:2]...), full)}); strings.Contains(output, "incremental") {
+		t.Errorf("it names changes that the snapshot has:\n%s", output)
+	}
 }
 
 func TestNightlyJobsOfSeveralNodesAreLedToKeepDaily(t *testing.T) {

@@ -46,6 +46,8 @@ type Review struct {
 	Agents AgentStates `json:"agents,omitzero"`
 	// Warnings are those of the snapshot file.
 	Warnings []warning.Warning `json:"warnings,omitempty"`
+	// Damage has those of Warnings that say that the snapshot's member had lost data.
+	Damage []warning.Warning `json:"damage,omitempty"`
 	// Cautions say what to do about the versions of the API server and the kubelets, and about a CA that is not known.
 	Cautions []warning.Warning `json:"cautions,omitempty"`
 }
@@ -65,6 +67,7 @@ func (n *Node) Review(ctx context.Context, path string) (_ *Review, err error) {
 	}
 	r := &Review{SHA256: file.SHA256, Revision: file.Contents.Revision, Lists: n.listsOf(ctx, file), EncryptedPods: n.encryptsPods(), Warnings: file.Warnings}
 	r.Members, r.Size = memberLabels(ListedByBackup, r.Lists), restore.DatabaseSize(file, true)
+	r.Damage = file.Damage()
 	data, err := past.OpenSnapshot(ctx, path)
 	if err != nil {
 		return nil, err

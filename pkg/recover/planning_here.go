@@ -199,6 +199,9 @@ func (p *NodePlan) review(ctx context.Context) (err error) {
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrRefused, err)
 		}
+		if err := r.Source.RefuseDamage(backup.Damage); err != nil && p.given != "" { // package source has checked any other
+			return err
+		}
 		needs, err := r.Node.needsOf(ctx, r.Snapshot)
 		if err != nil {
 			return err

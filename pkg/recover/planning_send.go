@@ -36,7 +36,13 @@ func (r Request) Send(ctx context.Context, to *Remote, archive *source.Plan) (*R
 		review, err = sendArchive(ctx, to, archive.Archive, archive.ArchivePlan)
 		return err
 	})
-	return review, err
+	if err != nil {
+		return nil, err
+	}
+	if err := archive.RefuseDamage(review.Damage); err != nil { // only the node has put the snapshot together
+		return nil, errors.Join(err, to.Discard(ctx))
+	}
+	return review, nil
 }
 
 // sendFile gives a node a snapshot from [source.ForNode].

@@ -71,6 +71,11 @@ type File struct {
 	layout *layout
 }
 
+// Damage returns those of Warnings that say that the member had lost a part of its data before the snapshot was taken.
+func (f *File) Damage() []warning.Warning {
+	return slices.DeleteFunc([]warning.Warning{f.Doubt, f.Gaps}, warning.Warning.IsZero)
+}
+
 // layout is what the verification has learned about the pages and records of a database.
 type layout struct {
 	meta   boltMeta

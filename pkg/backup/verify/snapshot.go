@@ -43,7 +43,7 @@ func Snapshot(ctx context.Context, path string, read *source.Restorable, o Optio
 	}
 	v.Verdict, v.SHA256 = check.verdict(), read.ID
 	v.Compared = Compared{FullBackups: 1, Bytes: size, Checksums: read.Salvaged == nil, Contents: true, NodeFiles: check.isCompared()}
-	if !file.Doubt.IsZero() || !file.Gaps.IsZero() {
+	if len(file.Damage()) > 0 {
 		v.Verdict = Damaged
 	}
 	return v, nil

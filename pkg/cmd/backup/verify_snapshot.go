@@ -25,6 +25,7 @@ func (o *verifyOptions) runSnapshot(ctx context.Context, options verify.Options)
 	if err != nil {
 		return err
 	}
+	spec.DamagedData = true // the verdict reports it
 	o.Stepf("checking the snapshot")
 	read, err := source.Preview(ctx, spec, source.Moment{}, o.scratch)
 	if err != nil {
@@ -52,7 +53,7 @@ func (c checkedSnapshot) view(s *render.Screen, flags command.Flags) {
 	switch verdict {
 	case verify.Damaged:
 		viewRebuild(s, c.Rebuild, verdict, flags)
-		s.Result(render.Bad, "damaged", c.Path+" can be restored, but its member may have lost data; keep an earlier backup")
+		s.Result(render.Bad, "damaged", "the member of "+c.Path+" may have lost data; keep an earlier backup")
 		cli.ViewWarnings(s, c.Warnings)
 	case verify.Failed:
 		viewRebuild(s, c.Rebuild, verdict, flags)

@@ -53,6 +53,7 @@ type exportOptions struct {
 	now      func() time.Time
 
 	wrongChecksum bool
+	damagedData   bool
 	encryptFor    []age.Recipient
 }
 
@@ -109,6 +110,7 @@ func NewExportCommand(s *cli.Session) *cobra.Command {
 	c.Flags().StringVarP(&o.file, "file", "f", "", "snapshot `FILE` to write; it must not exist")
 	c.Flags().StringVar(&o.fromFile, "from-file", "", "snapshot `FILE` to read instead of an archive, or the name of a snapshot of k3s or RKE2")
 	cli.AddCheck(c.Flags(), &o.wrongChecksum, rerun.WrongChecksum, wrongChecksumRisk)
+	cli.AddCheck(c.Flags(), &o.damagedData, rerun.DamagedData, damagedDataRisk)
 	cli.AddYesToFetch(c.Flags())
 	c.Flags().Int64Var(&o.bump, "bump-revision", 0, "`NUMBER` to raise the revision by, above the highest in the archive")
 	c.Flags().StringVar(&o.tar, "node-files-out", "", "write a node's keys and manifests to this tar `FILE`, and no snapshot; it must not exist")
@@ -139,6 +141,7 @@ func (o *exportOptions) run(ctx context.Context, moment source.Moment) (err erro
 		return fmt.Errorf("%s: %w", o.file, os.ErrExist)
 	}
 	spec := o.SourceSpec(o.ArchiveFlags, o.etcd)
+	spec.DamagedData = o.damagedData
 	if err := o.FindArchive(ctx, &spec); err != nil {
 		return err
 	}
@@ -159,6 +162,9 @@ func (o *exportOptions) run(ctx context.Context, moment source.Moment) (err erro
 	archive := spec.Archive.AsGiven()
 	archive.Timeline = plan.Timeline.ID
 	again := append(archive.Args(), "--to-revision", fmt.Sprint(m.Moment.Revision))
+	if o.damagedData {
+		again = append(again, "--overrule", string(rerun.DamagedData))
+	}
 	system, steps := exportedSteps(ctx, o.file, m.RaisedTo != 0, again, o.now())
 	return o.Print(render.Object{Kind: "Export", Name: filepath.Base(o.file), Value: m}, func(s *render.Screen) {
 		s.Header(plan.Archive.Location())

@@ -36,7 +36,7 @@ func (o *exportOptions) exportSnapshot(ctx context.Context, moment source.Moment
 	if err != nil {
 		return err
 	}
-	spec.WrongChecksum = o.wrongChecksum
+	spec.WrongChecksum, spec.DamagedData = o.wrongChecksum, o.damagedData
 	dir, err := o.plainDir()
 	if err != nil {
 		return err

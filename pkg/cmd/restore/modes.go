@@ -39,6 +39,10 @@ func takesNewest(l cli.Line) bool {
 	return !l.Has("on-node") || l.Has("from-this-node")
 }
 
+func namesBackup(l cli.Line) bool {
+	return fileOf(l) != "" || l.Has("from-data-dir") || readsArchive(l)
+}
+
 func findsArchive(l cli.Line) bool {
 	_, location := placeOf(l)
 	return location == "" && readsArchive(l)
@@ -49,25 +53,25 @@ func sourceModes(archiveFlags, nodeFlags string) []cli.Mode {
 	return append([]cli.Mode{
 		{Name: "with an archive", On: readsArchive, Uses: "archive-name store-ca timeline trusted-writer " + archiveFlags},
 		{Name: "with a snapshot", On: func(l cli.Line) bool { return fileOf(l) != "" }, Uses: "overrule=no-checksum overrule=wrong-checksum"},
+		{On: namesBackup, Uses: "overrule=damaged-data"},
 		{Name: "with an archive or a snapshot", On: cli.Without("from-data-dir from-this-node"), Uses: "identity"}, // alone, it gets a hint
 	}, cli.Fetching(fileOf, nodeFlags)...)
 }
 
 func declareRestore(s *cli.Session, c *cobra.Command) {
-	backup := func(l cli.Line) bool { return fileOf(l) != "" || l.Has("from-data-dir") || readsArchive(l) }
 	fetches := func(l cli.Line) bool { return source.IsAddress(fileOf(l)) || cli.IsSnapshotName(fileOf(l)) }
 	s.Declare(c, sourceFlags, slices.Concat(
 		[]cli.Mode{
 			{Refuses: "n"},
 			{
-				Name: "with a backup", On: backup,
+				Name: "with a backup", On: namesBackup,
 				Uses: "bump-revision clear-alarms data-dir dry-run initial-cluster initial-cluster-token live member out-dir target-version",
 			},
-			{On: func(l cli.Line) bool { return !backup(l) }, Refuses: "data-dir dry-run member out-dir"},
-			{On: func(l cli.Line) bool { return backup(l) && !l.Has("live") && !fetches(l) }, Refuses: cli.TargetFlags},
+			{On: func(l cli.Line) bool { return !namesBackup(l) }, Refuses: "data-dir dry-run member out-dir"},
+			{On: func(l cli.Line) bool { return namesBackup(l) && !l.Has("live") && !fetches(l) }, Refuses: cli.TargetFlags},
 			cli.Finding(findsArchive),
 		},
-		cli.Connecting("with --live", func(l cli.Line) bool { return backup(l) && l.Has("live") }),
+		cli.Connecting("with --live", func(l cli.Line) bool { return namesBackup(l) && l.Has("live") }),
 		sourceModes("etcd", "helper-image node-root on-node relay timeout"),
 	)...)
 }
@@ -95,7 +99,7 @@ func declareRecover(s *cli.Session, c *cobra.Command) {
 			Name: "with --rebuild", On: cli.With("rebuild"), Uses: "program", Owns: "cri-socket node-address node-files node-name",
 			Enter: func(cli.Line) rerun.Line { return rerun.Add("--rebuild") },
 		},
-		{Name: "to find the newest data", On: takesNewest, Uses: "archive-name identity store-ca timeline trusted-writer"},
+		{Name: "to find the newest data", On: takesNewest, Uses: "archive-name identity overrule=damaged-data store-ca timeline trusted-writer"},
 		cli.Finding(func(l cli.Line) bool { return findsArchive(l) && !l.Has("rebuild") }),
 	})...)
 }
@@ -103,7 +107,7 @@ func declareRecover(s *cli.Session, c *cobra.Command) {
 func declareExport(s *cli.Session, c *cobra.Command) {
 	s.Declare(c, "archive at bump-revision file from-file identity latest no-encryption node-files-out recipient to-revision", append([]cli.Mode{
 		{Refuses: "n"},
-		{Name: "with -f", On: cli.Without("node-files-out"), Uses: "scratch-dir"},
+		{Name: "with -f", On: cli.Without("node-files-out"), Uses: "overrule=damaged-data scratch-dir"},
 		{Name: "with an archive", On: cli.Without("from-file"), Uses: "archive-name store-ca etcd trusted-writer"},
 		{Name: "with a snapshot", On: cli.With("from-file"), Uses: "overrule=wrong-checksum"},
 		{Name: "without --from-file and --node-files-out", On: cli.Without("from-file node-files-out"), Uses: "timeline"},

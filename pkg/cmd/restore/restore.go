@@ -83,6 +83,7 @@ type restoreOptions struct {
 	fromLogDir     string
 	skipHashCheck  bool
 	wrongChecksum  bool
+	damagedData    bool
 	dataDir        string
 	member         string
 	outDir         string

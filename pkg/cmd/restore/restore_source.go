@@ -16,7 +16,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
-const wrongChecksumRisk = "a value may be wrong"
+const (
+	wrongChecksumRisk = "a value may be wrong"
+	damagedDataRisk   = "objects may be broken or missing"
+)
 
 // addSource adds the flags that choose what is restored.
 func (o *restoreOptions) addSource(flags *pflag.FlagSet) {
@@ -25,6 +28,7 @@ func (o *restoreOptions) addSource(flags *pflag.FlagSet) {
 	flags.StringVar(&o.fromLogDir, "from-wal-dir", "", "`DIR` with the write-ahead log of that data directory, if etcd ran with --wal-dir")
 	cli.AddCheck(flags, &o.skipHashCheck, rerun.NoChecksum, "a copy of member/snap/db has none")
 	cli.AddCheck(flags, &o.wrongChecksum, rerun.WrongChecksum, wrongChecksumRisk)
+	cli.AddCheck(flags, &o.damagedData, rerun.DamagedData, damagedDataRisk)
 	o.AddReader(flags)
 	o.addMoment(flags)
 }
@@ -84,6 +88,7 @@ func (o *restoreOptions) completeSource(args []string) (err error) {
 		return err
 	}
 	o.spec.LogDir, o.spec.SkipHashCheck, o.spec.WrongChecksum = o.fromLogDir, o.skipHashCheck, o.wrongChecksum
+	o.spec.DamagedData = o.damagedData
 	switch o.spec = o.spec.For(o.moment); {
 	case o.fromLogDir != "" && !o.spec.NamesDataDir():
 		return cli.AgainWithout(cli.Usagef("leave out --from-wal-dir: it works only with a data directory"), "--from-wal-dir")
@@ -124,6 +129,9 @@ func (o *restoreOptions) sourceArgs(from *source.Restorable, archive source.Arch
 	}
 	if o.wrongChecksum {
 		argv = append(argv, "--overrule", string(rerun.WrongChecksum))
+	}
+	if o.damagedData {
+		argv = append(argv, "--overrule", string(rerun.DamagedData))
 	}
 	if from.Revision > 0 {
 		argv = append(argv, "--to-revision", strconv.FormatInt(from.Revision, 10))

@@ -12,6 +12,7 @@ const (
 	Corrupt       Check = "corrupt"
 	NoChecksum    Check = "no-checksum"
 	WrongChecksum Check = "wrong-checksum"
+	DamagedData   Check = "damaged-data"
 	Unprotected   Check = "unprotected"
 	Owner         Check = "owner"
 )

@@ -32,6 +32,9 @@ func (f file) open(ctx context.Context, m Moment) (*State, error) {
 	if u.Bare {
 		f.warn(f.bareWarning(u))
 	}
+	for _, w := range f.unappliedChanges(ctx) {
+		f.warn(w)
+	}
 	return f.stateOf(ctx, records, u.close, m)
 }
 

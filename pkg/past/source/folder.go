@@ -70,6 +70,9 @@ func newSnapshotFile(name string, size int64, written time.Time) SnapshotFile {
 			f.Time = at
 		}
 	}
+	if taken := parseGardenerName(name).taken; !taken.IsZero() {
+		f.Time = taken
+	}
 	return f
 }
 
@@ -86,19 +89,15 @@ type Folder struct {
 	Broken    []SnapshotFile // are named *.db, and have no snapshot, as after a job that has failed
 	Unseen    []SnapshotFile // can't be looked into, and are not named like a snapshot
 	Others    []SnapshotFile
+	// Incremental are the files of changes that etcd-backup-restore keeps beside its snapshots.
+	Incremental []SnapshotFile
 }
 
 // ReadFolder looks into the files of a folder on this machine. identities may be nil.
 func ReadFolder(ctx context.Context, dir string, identities snapshot.Identities) (Folder, error) {
-	entries, err := os.ReadDir(dir)
+	files, err := listFolder(dir)
 	if err != nil {
-		return Folder{}, fmt.Errorf("look for snapshots: %w", err)
-	}
-	var files []SnapshotFile
-	for _, entry := range entries[:min(len(entries), mostListed)] {
-		if info, err := os.Stat(filepath.Join(dir, entry.Name())); err == nil && info.Mode().IsRegular() { // a pipe might never end
-			files = append(files, newSnapshotFile(entry.Name(), info.Size(), info.ModTime()))
-		}
+		return Folder{}, err
 	}
 	return classifyFiles(ctx, files, func(_ context.Context, f SnapshotFile) snapshot.Content {
 		file, err := os.Open(filepath.Join(dir, f.Name))
@@ -115,18 +114,35 @@ func readBucket(ctx context.Context, bucket *store.Bucket, identities snapshot.I
 	if bucket.IsFolder() {
 		return ReadFolder(ctx, bucket.String(), identities)
 	}
-	var files []SnapshotFile
-	err := bucket.EachObject(ctx, func(o *blob.ListObject) {
-		if len(files) < mostListed && o.Key != "" { // a console's mark of the folder has no name
-			files = append(files, newSnapshotFile(o.Key, o.Size, o.ModTime))
-		}
-	})
+	files, err := listBucket(ctx, bucket)
 	if err != nil {
 		return Folder{}, err
 	}
 	return classifyFiles(ctx, files, func(ctx context.Context, f SnapshotFile) snapshot.Content {
 		return snapshot.Glance(bucket.ObjectAt(ctx, f.Name, f.Bytes), f.Bytes, identities)
 	})
+}
+
+func listFolder(dir string) (files []SnapshotFile, _ error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, fmt.Errorf("look for snapshots: %w", err)
+	}
+	for _, entry := range entries[:min(len(entries), mostListed)] {
+		if info, err := os.Stat(filepath.Join(dir, entry.Name())); err == nil && info.Mode().IsRegular() { // a pipe might never end
+			files = append(files, newSnapshotFile(entry.Name(), info.Size(), info.ModTime()))
+		}
+	}
+	return files, nil
+}
+
+func listBucket(ctx context.Context, bucket *store.Bucket) (files []SnapshotFile, err error) {
+	err = bucket.EachObject(ctx, func(o *blob.ListObject) {
+		if len(files) < mostListed && o.Key != "" { // a console's mark of the folder has no name
+			files = append(files, newSnapshotFile(o.Key, o.Size, o.ModTime))
+		}
+	})
+	return files, err
 }
 
 // identities is a [snapshot.Identities].
@@ -147,7 +163,7 @@ func classifyFiles(ctx context.Context, files []SnapshotFile, glance func(contex
 			shape := digits.ReplaceAllString(f.Name, "0")
 			switch content, known := series[shape]; {
 			case usualWord.MatchString(f.Name) != usual:
-			case f.Bytes == 0:
+			case f.Bytes == 0, parseGardenerName(f.Name).incremental: // one day has enough of those to use up mostRead
 				contents[i] = snapshot.NoSnapshot
 			case known && content != snapshot.NoSnapshot:
 				contents[i] = content
@@ -168,6 +184,8 @@ func (d *Folder) add(f SnapshotFile, content snapshot.Content) {
 	named := usualWord.MatchString(f.Name) && usualEnding.MatchString(f.Name)
 	f.unseen = content == snapshot.Unseen
 	switch {
+	case parseGardenerName(f.Name).incremental:
+		d.Incremental = append(d.Incremental, f)
 	case content == snapshot.HasSnapshot, content == snapshot.Unseen && named:
 		d.Snapshots = append(d.Snapshots, f)
 	case content == snapshot.Unseen:
@@ -187,6 +205,7 @@ func (d Folder) Beside() (kinds []string) {
 	}{
 		{slices.SortedFunc(slices.Values(slices.Concat(d.Broken, d.Others)), oldestFirst), "without a snapshot"},
 		{d.Unseen, "that can't be looked into"},
+		{d.Incremental, "with changes that only etcd-backup-restore can apply"},
 	} {
 		if n := len(kind.files); n == 1 {
 			kinds = append(kinds, fmt.Sprintf("1 file %s (%q)", kind.what, kind.files[0].Name))
@@ -198,12 +217,15 @@ func (d Folder) Beside() (kinds []string) {
 }
 
 // onlySnapshot returns the name of the file that a folder stands for, as in a backup of OpenShift, or "". That is never one
-// beside a broken one. If other files can't be looked into, its name must have ".db".
+// beside a broken one, or beside files of changes. If other files can't be looked into, its name must have ".db".
 func onlySnapshot(dir string) string {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() { // to open a pipe would wait
 		return ""
 	}
 	folder, _ := ReadFolder(context.Background(), dir, nil) // the reader of the folder reports that
+	if len(folder.Incremental) > 0 {
+		return ""
+	}
 	all := slices.Concat(folder.Snapshots, folder.Broken)
 	if len(all) != 1 || len(folder.Unseen) > 0 && !strings.Contains(all[0].Name, ".db") {
 		return ""

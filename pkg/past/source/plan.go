@@ -161,6 +161,9 @@ func (p *Plan) fetch(ctx context.Context, to *os.File) (*snapshot.File, *Made, e
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := p.RefuseDamage(result.File.Damage()); err != nil {
+		return nil, nil, errors.Join(err, result.File.Overlay().Close())
+	}
 	origin := p.Archive.Origin()
 	return result.File, &Made{result.Moment, result.Proof, &origin}, nil
 }

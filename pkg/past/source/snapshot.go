@@ -34,13 +34,13 @@ type Restorable struct {
 // Snapshot returns the state of a backup at a moment. If a file has to be built for that, it is in dir, unencrypted and
 // without a name. The caller closes the result.
 func Snapshot(ctx context.Context, s Spec, m Moment, dir string) (*Restorable, error) {
-	return build(func(r *Restorable) error { return s.backup().snapshot(ctx, m, dir, r) })
+	return s.build(ctx, func(r *Restorable) error { return s.backup().snapshot(ctx, m, dir, r) })
 }
 
 // Preview is [Snapshot] for a dry run. It makes no copy of a snapshot file that it can read in place.
 func Preview(ctx context.Context, s Spec, m Moment, dir string) (*Restorable, error) {
 	if f, ok := s.backup().(file); ok {
-		return build(func(r *Restorable) error { return f.inPlace(ctx, m, dir, r) })
+		return s.build(ctx, func(r *Restorable) error { return f.inPlace(ctx, m, dir, r) })
 	}
 	return Snapshot(ctx, s, m, dir)
 }
@@ -48,13 +48,13 @@ func Preview(ctx context.Context, s Spec, m Moment, dir string) (*Restorable, er
 // ForNode is [Snapshot] of the snapshot file that s names, for a node that goes back to Restorable.Revision itself. The
 // snapshot stays as it is, so no unencrypted copy is made here.
 func ForNode(ctx context.Context, s Spec, m Moment) (*Restorable, error) {
-	return build(func(r *Restorable) error { return s.file().whole(ctx, m, "", r) })
+	return s.build(ctx, func(r *Restorable) error { return s.file().whole(ctx, m, "", r) })
 }
 
 // ReadyFile returns the path of the snapshot file that s names, if it is not packed, and all of it is the state at a moment.
-// Otherwise it returns "", and [Snapshot] has to build one.
+// Otherwise it returns "", and [Snapshot] has to build one. The caller verifies the file, and calls [Spec.RefuseDamage].
 func ReadyFile(s Spec, m Moment) string {
-	if s.WrongChecksum {
+	if s.WrongChecksum || s.file().gardenerName().full { // only Snapshot has the warnings for these
 		return ""
 	}
 	if f, ok := s.backup().(file); ok && m.when().Latest && snapshot.LooksPlain(f.path) {
@@ -63,10 +63,18 @@ func ReadyFile(s Spec, m Moment) string {
 	return ""
 }
 
-func build(fill func(*Restorable) error) (*Restorable, error) {
+// build returns what fill has made, unless its data is damaged.
+func (s Spec) build(ctx context.Context, fill func(*Restorable) error) (*Restorable, error) {
 	r := &Restorable{}
-	if err := fill(r); err != nil {
+	err := fill(r)
+	if err == nil && r.Plan == nil { // a Plan has checked what it fetched
+		err = s.RefuseDamage(r.File.Damage())
+	}
+	if err != nil {
 		return nil, errors.Join(err, r.Close())
+	}
+	if f, ok := s.backup().(file); ok {
+		r.File.Warnings = append(r.File.Warnings, f.unappliedChanges(ctx)...)
 	}
 	return r, nil
 }

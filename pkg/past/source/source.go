@@ -47,7 +47,9 @@ type Spec struct {
 	SkipHashCheck bool
 	// WrongChecksum allows reading a snapshot whose sha256 is wrong, if its pages are sound.
 	WrongChecksum bool
-	Archive       Archive
+	// DamagedData allows restoring a backup whose member had lost a part of its data.
+	DamagedData bool
+	Archive     Archive
 	// Etcd is the running etcd, or nil if the caller has no connection. If a backup is read, its clock is compared with
 	// this machine's.
 	Etcd *Etcd
