@@ -14,7 +14,7 @@ import (
 // These journals have fields that a Journal doesn't export. test/promises reads the older ones.
 func TestReleasedJournals(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"0caee533", "14088875"} {
+	for _, release := range []string{"0caee533", "14088875", "37285e92"} {
 		t.Run(release, func(t *testing.T) { checkReleasedJournals(t, release) })
 	}
 }

@@ -26,7 +26,7 @@ const fromAgent = " --archive indexed --identity archive-key.txt --trusted-write
 
 func TestReleasedAgentArchive(t *testing.T) {
 	// The recorded node files have no real keys, so verify finds that they can't rebuild a cluster.
-	for release, verifyCode := range map[string]int{"55795600": 0, "0caee533": 3, "14088875": 3} {
+	for release, verifyCode := range map[string]int{"55795600": 0, "0caee533": 3, "14088875": 3, "37285e92": 3} {
 		t.Run(release, func(t *testing.T) {
 			enterArchives(t, release)
 			checkContains(t, run(t, "backups --late-after never -o json --archive indexed"), read(t, "indexed.json"))
@@ -45,7 +45,7 @@ func TestReleasedAgentArchive(t *testing.T) {
 
 // A reader ignores an index that it can't read, so only the segments that it skips show that it has read this one.
 func TestReleasedIndex(t *testing.T) {
-	for _, release := range []string{"55795600", "0caee533", "14088875"} {
+	for _, release := range []string{"55795600", "0caee533", "14088875", "37285e92"} {
 		t.Run(release, func(t *testing.T) {
 			enterArchives(t, release)
 			archive, contents := openArchive(t, "indexed", agentKeys(t))
@@ -77,7 +77,7 @@ func TestReleasedEditions(t *testing.T) {
 }
 
 func TestReleasedNodeFiles(t *testing.T) {
-	for _, release := range []string{"0caee533", "14088875"} {
+	for _, release := range []string{"0caee533", "14088875", "37285e92"} {
 		t.Run(release, func(t *testing.T) { checkNodeFiles(t, release) })
 	}
 }
@@ -113,7 +113,7 @@ func checkNodeFiles(t *testing.T, release string) {
 
 // The key file alone leads to its newest archive. The other tests show that its key opens that.
 func TestReleasedKeyFile(t *testing.T) {
-	for _, release := range []string{"0caee533", "14088875"} {
+	for _, release := range []string{"0caee533", "14088875", "37285e92"} {
 		t.Run(release, func(t *testing.T) { checkKeyFile(t, release) })
 	}
 }
@@ -131,6 +131,10 @@ func checkKeyFile(t *testing.T, release string) {
 	want := []store.KeyFileArchive{
 		{Location: "/mnt/backups", ID: id, Cluster: cluster},
 		{Location: "https://s3.example.com/backups/etcd", ID: id, Cluster: cluster, CA: noted[1].CA},
+	}
+	if release == "37285e92" { // the first that names the writer
+		want[0].Writer = string(read(t, "writer.pub"))
+		want[1].Writer = want[0].Writer
 	}
 	if diff := cmp.Diff(want, noted); diff != "" {
 		t.Errorf("(-written +read)\n%s", diff)
@@ -152,7 +156,13 @@ func checkKeyFile(t *testing.T, release string) {
 }
 
 func TestReleasedEncryptedSnapshot(t *testing.T) {
-	enterArchives(t, "14088875")
+	for _, release := range []string{"14088875", "37285e92"} {
+		t.Run(release, func(t *testing.T) { checkEncryptedSnapshot(t, release) })
+	}
+}
+
+func checkEncryptedSnapshot(t *testing.T, release string) {
+	enterArchives(t, release)
 	if uid := backup.ClusterOfAgeFile(bytes.NewReader(read(t, "snapshot.db.age"))); uid != "00000000-0000-4000-8000-000000000001" {
 		t.Errorf("the header names the cluster %q", uid)
 	}

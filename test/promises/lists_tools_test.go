@@ -10,7 +10,7 @@ import (
 )
 
 // lastRelease is the newest commit that counts as released. Its lists have all that the earlier ones offered.
-const lastRelease = "14088875"
+const lastRelease = "37285e92"
 
 // Other tests compare today's lists with the program. This one finds a line that was deleted from both.
 func TestToolReleasedLists(t *testing.T) {

@@ -47,7 +47,7 @@ func TestReleasedNotes(t *testing.T) {
 
 func TestReleasedNumberedNotes(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"0caee533", "14088875"} {
+	for _, release := range []string{"0caee533", "14088875", "37285e92"} {
 		t.Run(release, func(t *testing.T) { checkNumberedNotes(t, release) })
 	}
 }

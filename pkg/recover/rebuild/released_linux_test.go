@@ -12,7 +12,7 @@ import (
 // A rebuild that a release began can start over or be finished only if nothing of its record is lost.
 func TestReleasedRecord(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"0caee533", "14088875"} {
+	for _, release := range []string{"0caee533", "14088875", "37285e92"} {
 		t.Run(release, func(t *testing.T) { checkReleasedRecord(t, "../../../test/promises/testdata/"+release+"/rebuilds") })
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 // A run that a release began can be finished only if nothing of its state is lost.
 func TestReleasedState(t *testing.T) {
-	for release, full := range map[string]bool{"55795600": false, "0caee533": true, "14088875": true} {
+	for release, full := range map[string]bool{"55795600": false, "0caee533": true, "14088875": true, "37285e92": true} {
 		t.Run(release, func(t *testing.T) { checkReleasedState(t, release, full) })
 	}
 }
