@@ -96,6 +96,15 @@ groups:
           description: "The agent of ${archive} on {{ or $labels.node $labels.instance }} can't store all of its node's files. See why: kubectl etcd agent status"
           runbook_url: ${home}/blob/main/docs/monitoring.md#etcdnodefilesnotstored
 
+      - alert: EtcdBackupNotReliable
+        expr: max by (archive) (kubectl_etcd_backup_ok{archive="${archive}"}) == 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: The etcd backup is late, damaged or incomplete, or lacks a key.
+          description: "The backup ${archive} can't be relied on. See why: kubectl etcd agent status"
+          runbook_url: ${home}/blob/main/docs/monitoring.md#etcdbackupnotreliable
+
       # Only the writer has this metric, so the range outlasts a takeover.
       - alert: EtcdMembersDisagree
         expr: max by (archive) (max_over_time(kubectl_etcd_members_disagree{archive="${archive}"}[6h])) == 1

@@ -5,9 +5,11 @@
 archive: ""
 # Required: the public keys (age or SSH) to encrypt for. Create one with: kubectl etcd keygen -f archive-key.txt
 recipients: []
-# Keys that you have removed from recipients or nodeFiles.recipients. helm upgrade refuses to lose any other. Keep their
-# private keys: the earlier backups still need them.
+# Keys that you have removed from recipients or nodeFiles.recipients. The archive records its keys, and loses one only if it
+# is listed here. Keep their private keys: the earlier backups still need them.
 droppedRecipients: []
+# Let a new signing key, or a recipient that was dropped earlier, become one of the archive's keys. Set it for one upgrade.
+admitKeys: false
 # Store everything as plain text, including every Secret, instead of using recipients.
 noEncryption: false
 
@@ -50,6 +52,9 @@ spoolMax: 1GiB
 # Maximum speed of a full backup, in bytes per second, such as 20MB. 0 means no limit.
 rate: 0
 
+# The archive records its retention rules, and the agents keep whatever those or the values of keep do. To let a lower value
+# of keep replace the archive's, list its rule here, such as keep-daily or max-size.
+droppedRules: []
 # What to keep. The rules add up, also to the defaults within: 48h and daily: 14, and only 0 ends one. maxSize alone keeps
 # everything that fits.
 keep:

@@ -11,6 +11,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -68,6 +69,7 @@ func Compare(installed Installed, r Request) (changes []Change) {
 		was.addDefrag(installed.Defrag)
 		next.addDefrag(Defragmentation(Options{Args: r.DefragArgs}, r.DefragSchedule)[0].(*batchv1.CronJob))
 	}
+	was.leaveOutDrops(next)
 	all := maps.Clone(was)
 	maps.Copy(all, next)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -80,6 +82,20 @@ func Compare(installed Installed, r Request) (changes []Change) {
 
 // settings has the values of each setting that is set.
 type settings map[Setting][]string
+
+// leaveOutDrops removes the flags that end a rule or a key in the archive's record, where they are no change of their own: from the
+// installed settings, because they are done, and from the next ones if that rule or key changes anyway.
+func (s settings) leaveOutDrops(next settings) {
+	const rules, keys, checks Setting = "drop-rule", "drop-recipient", "overrule"
+	delete(s, rules)
+	delete(s, keys)
+	delete(s, checks)
+	next[rules] = slices.DeleteFunc(input.List(strings.Join(next[rules], ","), ","), func(rule string) bool {
+		return !slices.Equal(s[Setting(rule)], next[Setting(rule)])
+	})
+	had, _ := store.ParseKeyIDs(slices.Concat(s[RecipientSetting], s[FilesKeySetting])) // the agents run with them
+	next[keys] = slices.DeleteFunc(next[keys], func(id string) bool { return slices.Contains(had, store.KeyID(id)) })
+}
 
 func settingsOf(template corev1.PodTemplateSpec) settings {
 	s, o := flagsOf(template.Spec), OptionsOf(template.ObjectMeta, template.Spec)

@@ -10,14 +10,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 const (
-	// listEvery is after how many looks the store is asked whether it still has the files.
+	// listEvery is after how many looks the stored files are read back. In between, the store is only asked whether it has them.
 	listEvery = 10
 	// lookLimit is how long the requests of one look may take.
 	lookLimit = 2 * time.Minute
@@ -45,6 +44,9 @@ type FileKeeper struct {
 	Patience time.Duration
 	// Log is told of each upload, and of each new problem.
 	Log func(text string, problem bool)
+
+	// Wake makes it look at once; it may be nil.
+	Wake chan struct{}
 
 	stored    nodefiles.Stored
 	digest    [sha256.Size]byte // of the stored files
@@ -94,8 +96,11 @@ func (k *FileKeeper) Run(ctx context.Context, allowed func(context.Context) erro
 			r.Problem = err.Error()
 		}
 		k.publish(r)
-		if deadline.Sleep(ctx, pause) != nil {
+		select {
+		case <-ctx.Done():
 			return
+		case <-k.Wake:
+		case <-time.After(pause):
 		}
 	}
 }
@@ -168,12 +173,13 @@ func (k *FileKeeper) store(ctx context.Context, set *nodefiles.Set, allowed func
 	return nil
 }
 
-// stillStored reports whether the last files are still the node's newest, and can be read. It asks the store only now and then.
+// stillStored reports whether the last files are still the node's newest, and can be read. It reads them only now and then,
+// and if the store shows a change.
 func (k *FileKeeper) stillStored(ctx context.Context) bool {
-	if time.Since(k.listed) < listEvery*k.Every {
+	folder := store.NodeFolder{Archive: k.Writer.Archive.Own()}
+	if same, err := folder.Unchanged(ctx, k.stored); time.Since(k.listed) < listEvery*k.Every && (same || err != nil) {
 		return true
 	}
-	folder := store.NodeFolder{Archive: k.Writer.Archive.Own()}
 	list, err := folder.List(ctx, k.Node)
 	if err != nil { // the agent reports a store that is away
 		return true
@@ -184,7 +190,7 @@ func (k *FileKeeper) stillStored(ctx context.Context) bool {
 	if err := folder.Check(ctx, list[0]); errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrOrigin) { // also in cold storage
 		return false
 	}
-	k.listed = time.Now()
+	k.stored, k.listed = list[0], time.Now()
 	return true
 }
 

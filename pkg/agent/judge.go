@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -19,22 +20,17 @@ const (
 	Degraded State = "degraded" // the newest changes are stored, but something needs attention
 	Late     State = "late"     // an agent writes, and the store has not confirmed the newest changes
 	Stopped  State = "stopped"  // no agent writes
-	Damaged  State = "damaged"  // the last proof has failed
+	Damaged  State = "damaged"  // the last proof has failed, or the archive has damaged objects
+	Lost     State = "lost"     // backups have vanished other than by pruning
 	None     State = "none"     // no agent is installed
 	Unknown  State = "unknown"  // the agents can't be asked
 )
 
 // Fails reports whether a backup is installed, and is known not to protect the newest changes.
-func (s State) Fails() bool { return s == Late || s == Stopped || s == Damaged }
+func (s State) Fails() bool { return slices.Contains([]State{Late, Stopped, Damaged, Lost}, s) }
 
-const (
-	// upload is how long a full backup may take, during which the last one still ages.
-	upload = 10 * time.Minute
-	// takeover is how long two agents may write while one takes over from the other.
-	takeover = 30 * time.Second
-	// FailureShown is how long a gap is reported, and a failed proof after the next one has passed.
-	FailureShown = 24 * time.Hour
-)
+// takeover is how long two agents may write while one takes over from the other.
+const takeover = 30 * time.Second
 
 // Backup is the state of one continuous backup.
 type Backup struct {
@@ -48,6 +44,8 @@ type Backup struct {
 	Proofs Proofs  `json:"proofs,omitzero"`
 	// NodeFiles is nil if nothing is known of the nodes' files.
 	NodeFiles *FilesSummary `json:"nodeFiles,omitempty"`
+	// Verdict is zero unless an agent writes. State and Reasons then follow from it.
+	Verdict verdict.Verdict `json:"verdict,omitzero"`
 	// Reasons say why the state is not Good.
 	Reasons []string `json:"reasons,omitempty"`
 	Agents  []Agent  `json:"agents,omitempty"`
@@ -104,29 +102,40 @@ func (b *Backup) judge() {
 	}
 	r := writer.Report
 	b.Archive, b.Stored, b.Proofs = r.Archive, r.Stored, r.Proofs
+	if r.Stored == nil && r.TakingOver && !r.Proofs.Failing() {
+		b.State, b.Reasons = Unknown, append(otherWriters(writer, b.Agents), "the agent on "+r.Node+" is taking over")
+		return
+	}
+	facts := r.Facts()
+	facts.Writer.Others = otherWriters(writer, b.Agents)
+	if !r.Verdict().Fails() { // or else the heartbeat is silent for that reason, and the other agents have the same problem
+		facts.Writer.Others = slices.Concat(facts.Writer.Others, heartbeatProblems(r), spareProblems(b.Agents), fileProblems(b.Agents))
+	}
+	b.Verdict = verdict.Judge(facts)
+	b.State = stateFor(b.Verdict, r)
+	for _, finding := range b.Verdict.Findings {
+		b.Reasons = append(b.Reasons, finding.Text)
+	}
+}
+
+// stateFor returns the state for the verdict on a writer.
+func stateFor(v verdict.Verdict, r *Report) State {
 	switch {
-	case r.Proofs.Failing():
-		b.State, b.Reasons = Damaged, []string{r.Proofs.Failed.Reason}
-	case r.Stored == nil && r.TakingOver:
-		b.State, b.Reasons = Unknown, []string{"the agent on " + r.Node + " is taking over"}
-	case r.Stored == nil:
-		b.State, b.Reasons = Late, []string{cmp.Or(r.Problem, "the first full backup is being taken")}
-	case store.WriterBehind(r.Stored.Age, r.Flush):
-		b.State, b.Reasons = Late, []string{cmp.Or(r.Problem, "the agent on "+r.Node+" is catching up")}
-	default:
-		b.State, b.Reasons = Good, slices.Concat(doubts(r), heartbeatProblems(r), spareProblems(b.Agents), fileProblems(b.Agents))
+	case v.Code == verdict.OK:
+		return Good
+	case v.Has(verdict.Lost):
+		return Lost
+	case v.Has(verdict.Damaged):
+		return Damaged
+	case r.Stored == nil || store.WriterBehind(r.Stored.Age, r.Flush):
+		return Late
 	}
-	if b.Reasons = append(otherWriters(writer, b.Agents), b.Reasons...); b.State == Good && len(b.Reasons) > 0 {
-		b.State = Degraded
-	}
+	return Degraded
 }
 
 // otherWriters returns who else writes. The agents of one archive agree on a writer through the store, so two that go on
 // writing don't see the same one.
 func otherWriters(writer Agent, agents []Agent) (reasons []string) {
-	if other := writer.Report.OtherWriter; other != "" {
-		reasons = append(reasons, other)
-	}
 	for _, a := range agents {
 		if r := a.Report; r != nil && r != writer.Report && r.Writes && min(r.Since, writer.Report.Since) > takeover {
 			why := cmp.Or(r.Problem, writer.Report.Problem, "they don't see the same archive; if it is on a share, check that both nodes have mounted it")
@@ -174,37 +183,6 @@ func (a Agent) Problem() string {
 		return a.Report.Problem
 	}
 	return cmp.Or(a.Down, a.Silent)
-}
-
-// BaseIsLate reports whether a writer that takes a full backup at an interval should have stored a newer one.
-func BaseIsLate(age, every time.Duration) bool {
-	return store.DefaultLateLimits().JudgeAge(age-upload, every).State == store.BackupLate
-}
-
-// doubts returns what is wrong with a writer that keeps up with the changes.
-func doubts(r *Report) (reasons []string) {
-	if r.Base != nil && BaseIsLate(r.Base.Age, r.Every) {
-		reasons = append(reasons, strings.TrimSuffix(fmt.Sprintf("the last full backup is %s old: %s", r.Base.Age.Round(time.Minute), r.Problem), ": "))
-	}
-	if r.GapAge != nil && *r.GapAge < FailureShown {
-		reasons = append(reasons, "the archive has a gap: etcd had compacted some changes before they were stored")
-	}
-	if r.NotPruned != "" {
-		reasons = append(reasons, "old backups are not deleted: "+r.NotPruned)
-	}
-	p := r.Proofs
-	if r.Disagree {
-		reasons = append(reasons, "etcd's members have different data")
-	} else if p.Passed != nil && len(p.Passed.Differ) > 0 {
-		reasons = append(reasons, "the data of "+strings.Join(p.Passed.Differ, ", ")+" differs from the archive and the other members")
-	}
-	if p.Failed != nil && p.Failed.Age < FailureShown {
-		reasons = append(reasons, "the newest backup is proven, but an earlier one was damaged: "+p.Failed.Reason)
-	}
-	if p.Skipped != nil {
-		reasons = append(reasons, "the last proof was skipped: "+p.Skipped.Reason)
-	}
-	return reasons
 }
 
 // spareProblems returns why agents could not take over.

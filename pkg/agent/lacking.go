@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 )
 
@@ -66,6 +67,9 @@ func (b *Backup) FindLacks(ctx context.Context, client appsclient.DaemonSetsGett
 
 func (b *Backup) addLack(node string, cause Cause, why string) {
 	b.Lacks, b.Reasons = append(b.Lacks, Lack{node, cause}), append(b.Reasons, node+" has no agent: "+why)
+	if b.Verdict.Code != "" {
+		b.Verdict = b.Verdict.With(verdict.Finding{Code: verdict.Degraded, Minor: true, Text: b.Reasons[len(b.Reasons)-1]})
+	}
 	if b.State == Good {
 		b.State = Degraded
 	}

@@ -3,6 +3,7 @@ package agent
 import (
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/heartbeat"
 )
 
@@ -28,6 +29,8 @@ type Report struct {
 	// Flush is the longest time that a change may wait, and Every the time between full backups.
 	Flush time.Duration `json:"flush"`
 	Every time.Duration `json:"every"`
+	// ProveEvery is the time between two proofs; 0 if they are off.
+	ProveEvery time.Duration `json:"proveEvery,omitempty"`
 
 	// Writes means that this agent is the writer, and has been for Since.
 	Writes bool          `json:"writes"`
@@ -48,6 +51,10 @@ type Report struct {
 	OtherCluster bool `json:"otherCluster,omitempty"`
 	// OtherWriter is set while a restored copy and its original both write to the archive. It says which of them this is.
 	OtherWriter string `json:"otherWriter,omitempty"`
+	// IsCopy means that this cluster is a restored copy that has run beside its original.
+	IsCopy bool `json:"isCopy,omitempty"`
+	// Listing is what the writer has found when it last listed the archive.
+	Listing *verdict.Listing `json:"listing,omitempty"`
 	// GapAge is set if changes are missing before the writer's timeline. It is how long ago that was found.
 	GapAge *time.Duration `json:"gapAge,omitempty"`
 

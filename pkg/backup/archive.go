@@ -18,6 +18,8 @@ type ArchiveOptions struct {
 	// If it is empty, it is read from etcd, where that is possible. If the archive is that of the main etcd, and
 	// etcd has another UID, the error is store.ErrOtherCluster.
 	KubeSystemUID string
+	// Settings are compared with the archive's record, and added to it.
+	Settings store.Settings
 	// Every is the time between two bases. With 0 Follow takes none, and the archive must have one
 	// already.
 	Every time.Duration
@@ -34,6 +36,8 @@ type ArchiveOptions struct {
 	// they stay for the next writer with this folder.
 	ScratchDir string
 	SpoolMax   int64
+	// MemoryDir is where the writer keeps a copy of the archive's inventory, which outlasts a wipe of the store; "" for none.
+	MemoryDir string
 	// WaitWhenFull makes Follow stop capturing at SpoolMax, upload what waits once the store is back, and go on with a
 	// base. Otherwise it ends with ErrSpoolFull.
 	WaitWhenFull bool
@@ -63,12 +67,13 @@ type Notice struct {
 	Idle      *segment.Progress
 	Timeline  *TimelineNotice
 	Start     *StartNotice
+	Review    *Review // it comes before Start and before Base, and whenever the archive was listed again
 	Capture   *CaptureEvent
 	Progress  *Event // of a base that is being taken
 	Warning   warning.Warning
 	Err       error // from the store or from a base; it will be retried
 	NoBase    bool  // Err is why a base was not taken
-	// BaseGone is set with a Warning if the last base was deleted. No later change can be restored until the next Base.
+	// BaseGone is set with a Warning if the last base, or a segment after it, was deleted or overwritten. No later change can be restored until the next Base.
 	BaseGone bool
 	// Waiting is set with the Err of a segment: the number of segments that wait for the store. Captured is their last
 	// revision.

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -119,6 +120,9 @@ func (f *follower) followOne(ctx context.Context) error {
 	f.next++
 	if err := checkMember(ctx, f.Sources, i, f.Timeout); err != nil {
 		return fmt.Errorf("%s: %w", source.Name, err)
+	}
+	if f.isOutvoted(ctx, i) {
+		return fmt.Errorf("%s: %w", source.Name, etcd.ErrOutvoted)
 	}
 	began := f.Now()
 	feed, err := open(ctx, source, f.at, f.way, f.Timeout)

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -11,6 +12,16 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
+
+// longPause is how old the last captured change may be before a member's data is compared, ahead of a watch.
+const longPause = 2 * time.Minute
+
+// isOutvoted reports whether a member must not give the changes of a long pause. It reads those from its disk, and not from raft, so
+// they have any damage that its data has.
+func (f *follower) isOutvoted(ctx context.Context, member int) bool {
+	paused := f.Now().Sub(f.group.clock.now) > longPause
+	return f.Hashes && paused && hashes.Confirm(ctx, f.Sources, member, hashes.Current, f.Timeout).Agreement == etcd.Outvoted
+}
 
 // watch checks for compactions, and asks the members for their hash after each.
 func (n *notes) watch(ctx context.Context) error {

@@ -2,6 +2,8 @@ package backup
 
 import (
 	"context"
+	"errors"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,5 +51,28 @@ func TestEveryCompactionGetsItsHash(t *testing.T) {
 		if !slices.Equal(brought, c.want) || !slices.Equal(hashed, floors[:len(hashed)]) {
 			t.Errorf("%s: compactions %v have the hashes of %v, which came as %v", name, floors, hashed, brought)
 		}
+	}
+}
+
+func TestChangesOfALongPauseComeFromASoundMember(t *testing.T) {
+	t.Parallel()
+	cluster := etcdtest.Start(t, 3, etcdtest.Options{})
+	client := cluster.Clients()[0]
+	etcdtest.Put(t, client.Raw(), "before", "the pause")
+	at := Point{Revision: headOf(t, client).Revision, Time: time.Now().Add(-time.Hour)}
+	etcdtest.Put(t, client.Raw(), "canary", "sound value")
+	cluster.Damage(cluster.Members[0], "sound value", "wrong value")
+	err := Capture(t.Context(), at, CaptureOptions{Sources: sourcesOf(cluster), Hashes: true, Timeout: time.Minute}, func(r segment.Record) error {
+		change, ok := r.(segment.Change)
+		if !ok {
+			return nil
+		}
+		if record := string(change.Events[0].Record); !strings.Contains(record, "sound value") {
+			t.Errorf("it has captured %q", record)
+		}
+		return io.EOF
+	})
+	if !errors.Is(err, io.EOF) {
+		t.Error(err)
 	}
 }

@@ -134,7 +134,7 @@ func (s *session) companyIn(all []*store.Contents) (c company) {
 	for _, other := range all {
 		t := other.Timeline
 		c.timelines = append(c.timelines, t.ID)
-		young := t.Reason == store.Fork && s.since(t.Opened) < probation
+		young := s.isYoungFork(t)
 		c.keepAll, c.unsettled = c.keepAll || young && t.ID == s.timeline, c.unsettled || young
 		_, end := other.Latest()
 		switch {
@@ -150,6 +150,10 @@ func (s *session) companyIn(all []*store.Contents) (c company) {
 	c.keepAll = c.keepAll || isCopy
 	c.unsettled = c.unsettled || isCopy || c.other != ""
 	return c
+}
+
+func (s *session) isYoungFork(t store.Timeline) bool {
+	return t.Reason == store.Fork && s.since(t.Opened) < probation
 }
 
 // lookAround brings the company up to date. It lists the timelines' objects only if it may have changed.

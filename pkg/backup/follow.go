@@ -31,7 +31,8 @@ const (
 	baseRetry = time.Minute
 )
 
-// TakeBase adds one base to an archive. If there is an AfterBase, it then reports the base and calls that, as Follow does.
+// TakeBase adds one base to an archive, and reviews that. If there is an AfterBase, it then reports the base and calls that, as Follow
+// does.
 func TakeBase(ctx context.Context, options ArchiveOptions) (*BaseNotice, error) {
 	s := newSession(options)
 	s.uploadWaiting(ctx)
@@ -42,11 +43,15 @@ func TakeBase(ctx context.Context, options ArchiveOptions) (*BaseNotice, error) 
 		s.state = single // without a watch, only the base can show whether the history is the same
 	}
 	notice, err := s.takeBase(ctx)
-	if err == nil && options.AfterBase != nil {
-		s.timeline = notice.Timeline
+	if err != nil {
+		return nil, err
+	}
+	s.timeline = notice.Timeline
+	s.review(ctx)
+	if options.AfterBase != nil {
 		s.afterBase(ctx, notice)
 	}
-	return notice, err
+	return notice, nil
 }
 
 // Follow writes bases and every change to an archive until ctx ends, and then uploads what it has
@@ -119,7 +124,14 @@ type session struct {
 	parent   *tip // of a new timeline, if another writer may still continue it
 	company  atomic.Pointer[company]
 	up       *uploader
-	footing  *store.Base // of timeline, and needed by its newest changes; nil if there is none
+
+	guest    bool // as in store.Settings
+	reviewed Review
+	// inventory is its state at that review, and checks counts the looks at it.
+	inventory string
+	checks    int
+	// footing is the base that the newest changes need, and oldest the first in the archive. They are nil if there is none.
+	footing, oldest *placedBase
 
 	inherited []*waitingFile // between locate and follow
 }
@@ -188,7 +200,12 @@ func (s *session) follow(ctx context.Context) error {
 			"the newest time in the archive, %s, is in the future: this machine's clock is wrong, or the last writer's was",
 			last.UTC().Format(time.RFC3339))})
 	}
-	s.notify(Notice{Start: &StartNotice{Timeline: s.timeline, Revision: s.tip.stored.Revision, Until: s.tip.stored.Time, LastBase: s.tip.lastBase}})
+	start := &StartNotice{Timeline: s.timeline, Revision: s.tip.stored.Revision, Until: s.tip.stored.Time, LastBase: s.tip.lastBase}
+	if s.footing = nil; s.review(ctx) && s.options.Every > 0 { // what the tip promises was overwritten
+		s.reportGone()
+		s.tip.lastBase, start = time.Time{}, &StartNotice{Timeline: s.timeline}
+	}
+	s.notify(Notice{Start: start})
 	spool := &spool{dir: s.options.ScratchDir, max: s.options.SpoolMax, folder: waitingIn(s.options.ScratchDir, s.options.Archive), warn: s.warn}
 	if s.up != nil && s.up.writer != s.writer { // the last segment may exist under both IDs: see uploader.put
 		s.writer = segment.WriterID(s.options.Random())
@@ -277,7 +294,6 @@ func (s *session) noteIdle(ctx context.Context, idle segment.Progress) error {
 // bases takes a base whenever one is due.
 func (s *session) bases(ctx context.Context) error {
 	s.awaitParent(ctx)
-	s.footing = newestBase(s.tip.contents)
 	due := s.tip.lastBase.Add(s.options.Every)
 	switch now := s.options.Now(); {
 	case s.state == undecided || s.tip.point.Revision == 0:
@@ -295,9 +311,15 @@ func (s *session) bases(ctx context.Context) error {
 				s.identity = id
 			}
 		}
+		if err := s.enter(ctx); err != nil { // a key may have been dropped since, or the record deleted
+			return err
+		}
 		notice, err := s.takeBase(ctx)
 		switch {
 		case ctx.Err() != nil:
+			if err == nil {
+				s.reviewLast(ctx)
+			}
 			return ctx.Err()
 		case err != nil:
 			s.notify(Notice{Err: fmt.Errorf("no full backup was taken: %w", err), NoBase: true})
@@ -315,8 +337,11 @@ func (s *session) bases(ctx context.Context) error {
 			s.timeline = notice.Timeline
 			s.up.decide(s.timeline, before)
 		}
-		s.footing = &store.Base{Mark: notice.Mark, Info: notice.Info, Sealed: s.options.Archive.Encrypts()}
 		s.repair(ctx, s.document)
+		s.review(ctx)
+		if ctx.Err() != nil {
+			s.reviewLast(ctx)
+		}
 		s.afterBase(ctx, notice)
 	}
 }
@@ -327,7 +352,9 @@ func (s *session) afterBase(ctx context.Context, notice *BaseNotice) {
 	if unknown != nil && ctx.Err() == nil {
 		s.notify(Notice{Warning: warning.Advisory(warning.Endless, "look for other writers: %s", unknown.Error())})
 	}
-	s.notify(Notice{Base: notice, KeepAll: notice.Doubtful || s.knownCompany().keepAll || unknown != nil})
+	unsure := s.knownCompany().keepAll || unknown != nil
+	s.guest = unsure
+	s.notify(Notice{Base: notice, KeepAll: notice.Doubtful || unsure})
 	if s.options.AfterBase != nil {
 		if err := s.options.AfterBase(ctx); err != nil {
 			s.notify(Notice{Err: fmt.Errorf("after the base: %w", err)})

@@ -11,7 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-func TestOnlyADeletedBaseIsLost(t *testing.T) {
+func TestOnlyADeletedOrOverwrittenBaseIsLost(t *testing.T) {
 	t.Parallel()
 	must := func(err error) {
 		t.Helper()
@@ -42,7 +42,7 @@ func TestOnlyADeletedBaseIsLost(t *testing.T) {
 	take() // an older one doesn't show that the changes since are there
 	own := take()
 	must(s.locate(t.Context()))
-	s.footing = newestBase(s.tip.contents)
+	s.review(t.Context())
 	want("it is there", false)
 
 	must(os.Rename(filepath.Join(dir, "c"), filepath.Join(dir, "away")))
@@ -55,4 +55,15 @@ func TestOnlyADeletedBaseIsLost(t *testing.T) {
 	must(a.DiscardBase(t.Context(), s.timeline, later))
 	want("that one is deleted too", true)
 	want("it was reported", false)
+
+	last := take()
+	want("a new one is there", false)
+	data, err := filepath.Glob(filepath.Join(dir, "c/main/*/base-"+last.Revision.String()+"*.zst"))
+	must(err)
+	stored, err := os.Stat(data[0])
+	must(err)
+	must(os.WriteFile(data[0], make([]byte, stored.Size()), 0o600))
+	must(os.Chtimes(data[0], time.Time{}, stored.ModTime().Add(time.Second)))
+	want("it is overwritten with as many bytes", true)
+	want("that was reported", false)
 }

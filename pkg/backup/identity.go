@@ -123,11 +123,25 @@ func CheckCluster(ctx context.Context, options ArchiveOptions) error {
 		return err
 	}
 	timelines, _ := options.Archive.Timelines(ctx) // tipsOf returns the error
-	if slices.ContainsFunc(timelines, func(t store.Timeline) bool { return id.owns(t.Identity) == nil }) {
-		return admit(ctx, options.Archive, id.owns)
+	a, hasTimeline := options.Archive, slices.ContainsFunc(timelines, func(t store.Timeline) bool { return id.owns(t.Identity) == nil })
+	if hasTimeline {
+		err = admit(ctx, a, id.owns)
+	} else {
+		var tips []*tip
+		tips, _, err = tipsOf(ctx, a, id)
+		hasTimeline = len(tips) > 0
 	}
-	_, _, err = tipsOf(ctx, options.Archive, id)
-	return err
+	if err == nil {
+		err = admitCluster(ctx, a, id, hasTimeline)
+	}
+	if err != nil {
+		return err
+	}
+	p, err := a.Policy(ctx)
+	if err != nil {
+		return err
+	}
+	return a.CheckWriter(ctx, p, id.document(), options.Settings)
 }
 
 // Identity says which cluster an etcd is, by the same facts as an archive does.

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -82,6 +83,10 @@ func TakeBaseAndPrune(ctx context.Context, options ArchiveOptions, rules store.K
 				warning.Advisory(warning.Postponed, "the --keep rules were not applied, because this cluster was restored in the last hour, or may be a restored copy"))
 		default:
 			p.Err = new(store.RepeatedPruner).Prune(ctx, options.Archive.Own(), rules, options.Now(), p.addTimeline)
+			if held, ok := errors.AsType[*store.HeldError](p.Err); ok {
+				p.Err = nil
+				p.skip(held.Error())
+			}
 		}
 		return nil
 	}

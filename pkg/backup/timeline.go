@@ -23,6 +23,12 @@ func (s *session) locate(ctx context.Context) error {
 	if err := admit(ctx, s.options.Archive, s.identity.owns); err != nil {
 		return err
 	}
+	if err := admitCluster(ctx, s.options.Archive, s.identity, len(tip.all) > 0); err != nil {
+		return err
+	}
+	if err := s.enterAt(ctx, tip); err != nil {
+		return err
+	}
 	tip.extend(s.inherited)
 	s.tip, s.state, s.parent = tip, decided, nil
 	if s.up == nil || s.up.decided() != tip.timeline.ID { // or else this writer has ended it

@@ -65,6 +65,9 @@ func findTip(ctx context.Context, a *store.Archive, identity identity, pick pick
 	if a.Encrypts() && best.point.Revision > 0 && !store.HasEncrypted(best.contents.Bases) {
 		best.lastBase = time.Time{} // what it adds is protected only from an encrypted base on
 	}
+	if best.point.Revision > 0 && !a.HasKeysOf(best.contents.Bases[len(best.contents.Bases)-1]) {
+		best.lastBase = time.Time{} // a key opens the changes only together with a base
+	}
 	if own := a.Own(); own.Origin().Proven && best.point.Revision > 0 {
 		signed, err := own.Contents(ctx, best.timeline)
 		if err != nil {

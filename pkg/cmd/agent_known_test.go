@@ -108,7 +108,7 @@ func TestCommandsKnowTheNodeFiles(t *testing.T) {
 		{"--store-node-files=true", &agent.FilesReport{Age: new(time.Hour), Current: true}, "rebuild: keys and manifests are stored for node0", "ok", "", 0},
 		{"--store-node-files=true", &agent.FilesReport{Age: new(time.Hour), Current: true, ExternalCA: true}, "rebuild: not from this backup alone", "info", "", 0},
 		{"--store-node-files=true", &agent.FilesReport{Problem: "/etc/enc/a is missing", Unmounted: &agent.FileMount{Path: "/etc/enc"}}, "/etc/enc/a",
-			"warning", "--node-files-folder /etc/enc", 3},
+			"critical", "--node-files-folder /etc/enc", 3},
 	} {
 		pod := agentPod(reporter.Listener.Addr().(*net.TCPAddr).Port)
 		args := pod.Spec.Containers[0].Args

@@ -198,6 +198,9 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["inPlace"] = []string{"recover", dir + "/snapshot.db"}
 	values[`strings.Join(slices.Compact(hosts), ",")`] = []string{"root@127.0.0.1"}
 	values[`strings.Join(v.Member.PeerURLs, ",")`] = []string{"https://10.0.0.3:2380"}
+	values["string(l.Rival)"], values["l.Before"] = []string{"20260101T000000Z-00000001"}, []string{dir + "/archive"}
+	values["append(args, more...)"] = []string{"agent", "sign-key", dir + "/archive", "--archive-name", "test", "--random"}
+	values["rerun.Location.String()"] = []string{dir + "/archive", "--random"}
 	seen := map[string]bool{}
 	for _, file := range goFiles(t) {
 		ast.Inspect(parseFile(t, file), func(node ast.Node) bool {

@@ -25,6 +25,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/maintain"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
+	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -92,6 +93,7 @@ var sentinels = map[string]error{
 	"source.ErrSigned": source.ErrSigned, "store.ErrNotSigning": store.ErrNotSigning,
 	"store.ErrNotEncrypting": store.ErrNotEncrypting,
 	"source.ErrNoSigner":     source.ErrNoSigner, "source.ErrNoLocation": source.ErrNoLocation, "recover.ErrGivenUp": recover.ErrGivenUp,
+	"files.ErrOldDenied": nodefiles.ErrOldDenied,
 	"deadline.ErrSilent": deadline.ErrSilent, "node.ErrBuild": node.ErrBuild, "node.ErrDynamic": node.ErrDynamic,
 	"cli.ErrLive": cli.ErrLive, "cli.ErrNoVoter": cli.ErrNoVoter, "cli.ErrCancelled": cli.ErrCancelled,
 	"source.ErrElsewhere": source.ErrElsewhere, "source.ErrOtherDistro": source.ErrOtherDistro,
@@ -126,6 +128,7 @@ var within = map[string]bool{
 	"source.ErrNoSigner":  true,                                // so does index
 	"source.ErrElsewhere": true, "source.ErrOtherDistro": true, // each caller has its own hint
 	"top.ErrSlow":               true, // and top
+	"files.ErrOldDenied":        true, // the reason why a set of node files is passed over
 	"relay.ErrLate":             true, // the reason in an ErrNotStarted
 	"snapshot.ErrOutside":       true, // looked for elsewhere
 	"etcd.ErrTooLarge":          true, // a smaller transaction

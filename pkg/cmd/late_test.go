@@ -69,7 +69,7 @@ func TestCommandsAgreeThatABackupIsLate(t *testing.T) {
 	}
 	s.run(0, "backups @"+verdicts, cli.ExitDamaged, "damaged,ok")
 	s.run(0, "verify @"+verdicts, cli.ExitDamaged, "damaged,ok")
-	s.run(0, health, cli.ExitFindings, "1 fault")
+	s.run(0, health, cli.ExitFindings, "is damaged")
 }
 
 func TestAFolderOfSnapshotsIsLateAndItsFileIsNot(t *testing.T) {

@@ -347,6 +347,9 @@ func TestModesAreTrue(t *testing.T) {
 		args := strings.Fields(words.Replace(line))
 		run := func(more ...string) (code int, stdout, stderr string) {
 			t.Helper()
+			t.Setenv("XDG_CACHE_HOME", t.TempDir()) // or the writer would miss the last run's backup
+			t.Setenv("HOME", t.TempDir())
+			t.Setenv("LocalAppData", t.TempDir())
 			if err := os.RemoveAll("new"); err != nil {
 				t.Fatal(err)
 			}

@@ -150,7 +150,7 @@ func TestALostPageOfTheOnlyMemberDeletesNothing(t *testing.T) {
 	expect(archive, cli.ExitError, "the --keep rules were not applied")
 	aside, _ := filepath.Glob(filepath.Join(dir, "s-*-doubtful.db"))
 	expecter(t, nil)("verify "+strings.Join(aside, " "), cli.ExitDamaged, "may have lost data")
-	expecter(t, nil)("restore --latest --dry-run --out-dir "+filepath.Join(dir, "d")+" --archive-name c --archive "+folder, cli.ExitOK, "is doubtful")
+	expecter(t, nil)("restore --latest --dry-run --out-dir "+filepath.Join(dir, "d")+" --archive-name c --archive "+folder, cli.ExitDamaged, "is doubtful")
 	if !fileHas(t, filepath.Join(dir, "s.db"), page+page) {
 		t.Error("the good snapshot was replaced")
 	}

@@ -61,7 +61,7 @@ func backupSituations() []sweep.Situation {
 		}},
 		{Name: "old backups", Given: givens{sweep.OldBackups}, Scenarios: scenarios{
 			{Line: "prune --archive {store} --keep-last 1 --yes", Shows: "deleted 1 object"},
-			{Line: "backup {direct} --keep-last 1" + plainArchive, Shows: "deleted"},
+			{Line: "backup {direct} --keep-last 1 --drop-rule keep-all" + plainArchive, Shows: "deleted . old"},
 		}},
 		{Name: "damaged backups", Given: givens{sweep.OldBackups, sweep.Damaged}, Scenarios: scenarios{
 			{

@@ -36,6 +36,7 @@ func TestUndeleteFromSignedArchive(t *testing.T) {
 	}
 	run("keygen", "--signing", "-f", key+"2")
 	second := slices.Concat(reach, []string{"backup", "--archive", archive, "--archive-name", "a", "--no-encryption", "--sign-key", key + "2"})
+	second = append(second, "--overrule", "archive-keys")
 	if code, _, stderr := run(second...); code != cli.ExitOK {
 		t.Fatal(stderr)
 	}

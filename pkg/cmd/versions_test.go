@@ -72,7 +72,7 @@ func (s versionedSite) run(line string, exit int, says ...string) string {
 	return said
 }
 
-var commandBeforeLoss = regexp.MustCompile(`the bucket as it was before:\s+kubectl etcd (.*)`)
+var commandBeforeLoss = regexp.MustCompile(`the bucket as it was(?: before)?:\s+kubectl etcd ([^;\n]*)`)
 
 // follow runs a command that fails because of a loss, and returns the command that it prints.
 func (s versionedSite) follow(line string, exit int, began time.Time) string {
@@ -126,7 +126,7 @@ func TestErrorsLeadToTheBucketAsItWas(t *testing.T) {
 	if _, err := s.etcd.Compact(t.Context(), 4, clientv3.WithCompactPhysical()); err != nil {
 		t.Fatal(err)
 	}
-	s.run(s.backUp+"@", 0)
+	s.run(s.backUp+"@", cli.ExitError, "the backup is stored, but")
 	s.run(s.follow("export --archive @ --to-revision 2 -f "+filepath.Join(t.TempDir(), "out.db")+identity, cli.ExitError, began), 0, asItWas)
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
@@ -149,7 +150,7 @@ type Agent struct {
 	Age   time.Duration // of the newest state that the store has confirmed; 0 if unknown
 
 	Archive string // its location; empty if no agent has said it
-	Works   Answer // whether it stores changes, and no proof has found it damaged
+	Works   Answer // whether it stores changes, and the verdict on it doesn't fail
 	Keys    Keys
 
 	Unproven bool // no proof has passed
@@ -166,5 +167,8 @@ type Archive struct {
 	LastVerify  time.Time     // zero if it has never been verified
 	Every       time.Duration // how often it is written; 0 if unknown
 	Faults      int           // that the last verification has found
-	Files       bool          // it is a folder of snapshot files
+	// Listing and OtherCluster are the other facts for its verdict.
+	Listing      verdict.Listing
+	OtherCluster bool
+	Files        bool // it is a folder of snapshot files
 }

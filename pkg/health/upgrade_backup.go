@@ -128,6 +128,7 @@ func (u *upgrade) judgeNamedArchive(c *Condition) {
 	if archive.Files {
 		take = command.Textf("take one now, and put it there: %s", backupNow)
 	}
+	found := archive.judge(store.Freshness{}) // an upgrade has its own limit for the age
 	switch place := command.Quote(archive.Location); {
 	case archive.Location == "":
 	case !u.Facts.Archive.Known():
@@ -135,8 +136,8 @@ func (u *upgrade) judgeNamedArchive(c *Condition) {
 			"%s can't be read: %s", place, u.Facts.Archive.Reason)
 	case archive.LastCapture.IsZero():
 		c.fail(No, take, "%s has no backup of this etcd", place)
-	case archive.Faults > 0:
-		c.fail(No, command.Textf("see what is damaged: %s", command.New(command.Archive, "verify")), "%s was damaged when it was last read back", place)
+	case found.Fails():
+		c.fail(No, found.Findings[0].Fix, "%s: %s", place, found.Why())
 	default:
 		u.judgeFresh(c, "in "+place, u.Facts.At.Sub(archive.LastCapture), "", take)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/advice"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -67,6 +68,12 @@ func (f *Facts) judgeArchive(archive Archive, limits Limits, o *outcome) {
 	rules, usual := limits.timely(), store.DefaultLateLimits()
 	rules.ByAge = rules.Age != usual.Age || rules.CriticalAge != usual.CriticalAge // the user knows the schedule better than the archive shows it
 	v, place := rules.Judge(store.Backup{Newest: archive.LastCapture, Every: archive.Every}, f.At), command.Quote(archive.Location)
+	found := archive.judge(v)
+	for _, finding := range found.Findings {
+		if finding.Code != verdict.Code(v.State) { // its age follows
+			sayFinding(finding, place, o)
+		}
+	}
 	due := ""
 	if v.Every > 0 {
 		due = ", and one is due every " + deadline.Age.Format(v.Every)
@@ -87,16 +94,33 @@ func (f *Facts) judgeArchive(archive Archive, limits Limits, o *outcome) {
 			o.fix("its backup has stopped; start it again: %s; KEY is the public key (age1…) that it used before", followChanges)
 		}
 	}
-	judgeReadBack(archive, f.At, o)
+	if !found.Has(verdict.Damaged) {
+		judgeReadBack(archive, f.At, o)
+	}
+}
+
+// judge returns the verdict on the archive, whose age is judged already.
+func (a Archive) judge(age store.Freshness) verdict.Verdict {
+	listing := a.Listing
+	listing.Faults = a.Faults
+	return verdict.Judge(verdict.Facts{Freshness: age, OtherCluster: a.OtherCluster, Listing: &listing})
+}
+
+func sayFinding(finding verdict.Finding, place string, o *outcome) {
+	level := Critical
+	if finding.Minor {
+		level = Warning
+	}
+	o.say(level, "archive %s: %s", place, finding.Text)
+	if o.leads {
+		o.remedy = finding.Fix
+	}
 }
 
 func judgeReadBack(archive Archive, at time.Time, o *outcome) {
 	verify := command.New(command.Archive, "verify")
 	switch {
 	case archive.Files: // nothing records that they were read
-	case archive.Faults > 0:
-		o.critical("archive %s had %s when it was last read back", command.Quote(archive.Location), etcd.Count(archive.Faults, "fault"))
-		o.fixSummary("see what is damaged: %s", verify)
 	case archive.LastVerify.IsZero():
 		o.info("archive %s was never read back", command.Quote(archive.Location))
 		o.fixSummary("check that it can be restored: %s", verify)

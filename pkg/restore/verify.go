@@ -43,9 +43,15 @@ type Verification struct {
 	Origin store.Origin `json:"origin"`
 	// OtherKey is how many of the faults are objects that none of the private keys opens.
 	OtherKey int `json:"otherKey,omitempty"`
+	// Cold counts the objects that were not read, because they are in cold storage. They are no faults.
+	Cold int `json:"cold,omitempty"`
 }
 
 func (v *Verification) fault(object string, err error) {
+	if errors.Is(err, store.ErrCold) {
+		v.Cold++
+		return
+	}
 	v.Faults = append(v.Faults, Fault{object, err.Error()})
 	if errors.Is(err, store.ErrSealed) {
 		v.OtherKey++
@@ -73,11 +79,13 @@ func Verify(ctx context.Context, a *store.Archive, c *store.Contents, o VerifyOp
 	}
 	v := &verifier{archive: a, contents: c, options: o, versions: newKeyVersions(), overlap: overlap{}}
 	v.out = &Verification{Timeline: c.Timeline.ID, Opened: !o.Sealed, Deep: o.Deep, Spans: c.Spans(), Bytes: c.Bytes}
-	for _, err := range c.Damaged {
+	for _, err := range slices.Concat(c.Damaged, c.Cold) {
 		v.out.fault(string(c.Timeline.ID), err)
 	}
-	v.unreachable()
-	if trace, ok := c.Beyond(); ok && trace.Lost && len(v.out.Faults) == 0 {
+	for _, s := range c.Stranded() {
+		v.out.fault(s.String(), fmt.Errorf("%w: segments before it are missing", store.ErrGap))
+	}
+	if trace, ok := c.Beyond(); ok && trace.Lost && v.out.unusable() == 0 {
 		v.out.fault(trace.Object, fmt.Errorf("%w: the changes up to revision %d are missing", store.ErrGap, trace.Revision))
 	}
 	for _, step := range []func(context.Context) error{v.bases, v.segments, v.dropFaulty, v.deep} {
@@ -91,18 +99,8 @@ func Verify(ctx context.Context, a *store.Archive, c *store.Contents, o VerifyOp
 	return v.out, nil
 }
 
-// unreachable reports segments that can't be restored although there is an older base: the segments
-// in between are missing.
-func (v *verifier) unreachable() {
-	for _, s := range v.contents.Segments {
-		before := slices.ContainsFunc(v.contents.Bases, func(b store.Base) bool { return b.Info.Last < s.First })
-		reached := slices.ContainsFunc(v.out.Spans, func(span store.Span) bool { return span.First <= s.Last && s.Last <= span.Last })
-		pruned := slices.ContainsFunc(v.contents.Pruned, func(hole store.Hole) bool { return hole.First <= s.Last && s.Last <= hole.Last })
-		if before && !reached && !pruned {
-			v.out.fault(s.String(), fmt.Errorf("%w: segments before it are missing", store.ErrGap))
-		}
-	}
-}
+// unusable counts the objects that can't be restored from.
+func (v *Verification) unusable() int { return len(v.Faults) + v.Cold }
 
 type verifier struct {
 	archive  *store.Archive
@@ -147,13 +145,13 @@ func (v *verifier) bases(ctx context.Context) error {
 	next, stop := iter.Pull2(store.ReadAhead(ctx, v.contents.Bases, check, func(checked) {}))
 	defer stop()
 	for _, b := range v.contents.Bases {
-		name, faults := fmt.Sprintf("base of revision %d", b.Info.Last), len(v.out.Faults)
+		name, faults := fmt.Sprintf("base of revision %d", b.Info.Last), v.out.unusable()
 		v.options.OnStep(name)
 		result, _, _ := next()
 		if err := v.judge(name, result.err); err != nil {
 			return err
 		}
-		if len(v.out.Faults) > faults {
+		if v.out.unusable() > faults {
 			v.badBases = append(v.badBases, b.Mark)
 		}
 		v.out.Bases++
@@ -166,6 +164,9 @@ func (v *verifier) base(ctx context.Context, b store.Base) error {
 		return v.archive.CheckStored(ctx, v.contents.Timeline.ID, b)
 	}
 	r, err := v.archive.OpenBase(ctx, v.contents.Timeline.ID, b)
+	if errors.Is(err, store.ErrSealed) { // a damaged header looks like another key
+		return cmp.Or(v.archive.CheckStored(ctx, v.contents.Timeline.ID, b), err)
+	}
 	if err != nil {
 		return err
 	}
@@ -195,6 +196,9 @@ func (v *verifier) open(ctx context.Context, s store.Segment) (openedSegment, er
 	} else {
 		o.reader, o.err = v.archive.OpenSegment(ctx, id, s)
 	}
+	if errors.Is(o.err, store.ErrSealed) { // as for a base
+		o.err = cmp.Or(v.archive.CheckSegment(ctx, id, s), o.err)
+	}
 	if o.reader != nil {
 		o.envelope = o.reader.Envelope
 	}
@@ -209,13 +213,13 @@ func (v *verifier) open(ctx context.Context, s store.Segment) (openedSegment, er
 func (v *verifier) segments(ctx context.Context) error {
 	envelopes := map[segment.Revision][]*segment.Envelope{} // by the last revision
 	for s := range store.ReadAhead(ctx, v.contents.Segments, v.open, openedSegment.close) {
-		faults := len(v.out.Faults)
+		faults := v.out.unusable()
 		err := v.check(s, envelopes, v.contents.Segments[v.out.Segments+1:])
 		s.close()
 		if err := v.judge(s.String(), err); err != nil {
 			return err
 		}
-		if len(v.out.Faults) > faults {
+		if v.out.unusable() > faults {
 			v.badSegments = append(v.badSegments, s.Segment)
 		}
 		if s.envelope != nil {

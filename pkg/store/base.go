@@ -58,6 +58,8 @@ type Info struct {
 	WithoutQuorum bool      `json:"withoutQuorum,omitempty"`
 	// Doubtful means that the base may lack data, or have wrong data. It takes no other's place, in pruning or in a Chain.
 	Doubtful bool `json:"doubtful,omitempty"`
+	// Recipients are the keys that open the base. It is empty if that is not encrypted, or if they are not known.
+	Recipients []KeyID `json:"recipients,omitempty"`
 }
 
 // zstdWindow limits the memory for reading a base.
@@ -120,8 +122,12 @@ func (c *counter) Write(p []byte) (int, error) {
 }
 
 // CommitBase completes a base whose data is stored, by writing its .info. It signs the .info if the writer has a key.
-func (a *Archive) CommitBase(ctx context.Context, timeline TimelineID, m Mark, info Info) error {
+func (a *Archive) CommitBase(ctx context.Context, timeline TimelineID, m Mark, info Info) (err error) {
 	info.LastDigest = info.LastChange.String()
+	info.Recipients, err = a.keys.RecipientIDs()
+	if err != nil {
+		return err
+	}
 	object := m.name("base") + infoSuffix
 	return a.putDocument(ctx, timeline, object, info, func(content []byte) []byte { return a.sign(a.key(timeline, object), content) })
 }

@@ -1,8 +1,10 @@
 package store
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -49,4 +51,65 @@ func (c *Contents) Beyond() (best Trace, found bool) {
 // HasData reports whether the timeline has a part of a base or a segment, even if it can't be used.
 func (c *Contents) HasData() bool {
 	return len(c.Bases)+len(c.broken)+len(c.Uncommitted)+len(c.Segments)+len(c.cut) > 0
+}
+
+// Stranded returns the segments that no base leads to although one is older, because segments before them are missing. It leaves
+// out what an unfinished pruning has left.
+func (c *Contents) Stranded() (stranded []Segment) {
+	if len(c.Bases) == 0 {
+		return nil
+	}
+	spans := c.Spans()
+	for _, m := range c.coldBases { // it leads to the segments after it, once it is back
+		if after := c.From(m.Revision + 1); len(after) > 0 {
+			spans = append(spans, Span{First: m.Revision, Last: after[len(after)-1].Last})
+		}
+	}
+	for _, s := range c.Segments {
+		reached := slices.ContainsFunc(spans, func(span Span) bool { return span.First <= s.Last && s.Last <= span.Last })
+		if c.Bases[0].Info.Last < s.First && !reached && !touches(c.Pruned, s.Last, s.Last) {
+			stranded = append(stranded, s)
+		}
+	}
+	return stranded
+}
+
+// LostAfter is [Contents.Beyond] for a newer state of which nothing is left but its entry in the inventory. Unless only is set, that
+// may be in another timeline. Errors are the store's.
+func (a *Archive) LostAfter(ctx context.Context, c *Contents, only bool) (Trace, bool, error) {
+	v, err := a.readInventory(ctx)
+	if err != nil {
+		return Trace{}, false, err
+	}
+	alone := &Survey{Timelines: []*Contents{c}, inventory: v}
+	if _, found := alone.findLost().after(c, only); !found {
+		return Trace{}, false, nil
+	}
+	s, err := a.survey(ctx, nil) // it may only have been stored since c was listed
+	if err != nil {
+		return Trace{}, false, err
+	}
+	trace, found := s.Lost.after(c, only)
+	return trace, found, nil
+}
+
+// after returns the evidence of a lost state that is newer than the last of a timeline.
+func (l Lost) after(c *Contents, only bool) (Trace, bool) {
+	last, until := c.Latest()
+	for _, entry := range slices.Backward(l.objects) {
+		timeline, name, _ := strings.Cut(entry, "/")
+		m, isBase := parseMark(basePattern, name)
+		own := TimelineID(timeline) == c.Timeline.ID
+		newer := own && m.Revision > last
+		elsewhere := !own && !only && m.Time.After(until)
+		if isBase && (newer || elsewhere) {
+			return Trace{Object: "the deleted " + name, Revision: m.Revision, Lost: true}, true
+		}
+	}
+	for _, h := range slices.Backward(l.ranges[c.Timeline.ID]) {
+		if h.Last > last {
+			return Trace{Object: "a deleted segment", Revision: h.Last, Lost: true}, true
+		}
+	}
+	return Trace{}, false
 }

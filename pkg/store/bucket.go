@@ -282,8 +282,11 @@ func (b *Bucket) requestRange(ctx context.Context, key string, offset, length in
 
 func (b *Bucket) newReader(ctx context.Context, key string, offset, length int64) (*blob.Reader, error) {
 	r, err := b.requestRange(ctx, key, offset, length)
+	if isCold(err) {
+		return nil, fmt.Errorf("get %s: %w", key, ErrCold)
+	}
 	if unreadable(err) {
-		return nil, fmt.Errorf("get %s: %w", key, damaged("it is in cold storage, or the store needs another key for it: %w", err))
+		return nil, fmt.Errorf("get %s: %w", key, damaged("%w: %w", errLocked, err))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("get %s: %w", key, b.explainObject(ctx, key, err))
@@ -310,14 +313,23 @@ func (b *Bucket) openReader(ctx context.Context, key string, length int64) (io.R
 	return &download{ctx: ctx, bucket: b, key: key, length: length, body: r, version: version, size: r.Size()}, nil
 }
 
+// errLocked is damage that may pass: the store's key for an object may only be disabled.
+var errLocked = errors.New("the store needs another key for it")
+
 // unreadable reports whether the store refuses one object because of how it was stored. Whoever adds an object chooses
 // that, so it must not look like a failure of the whole store.
 func unreadable(err error) bool {
 	if s3, ok := errors.AsType[smithy.APIError](err); ok {
-		return s3.ErrorCode() == "InvalidObjectState" || s3.ErrorCode() == "InvalidRequest" // the latter is for SSE-C
+		return s3.ErrorCode() == "InvalidRequest" // for SSE-C
 	}
 	if google, ok := errors.AsType[*googleapi.Error](err); ok {
 		return google.Code == http.StatusBadRequest // for a customer-supplied key
 	}
-	return bloberror.HasCode(err, bloberror.BlobArchived, bloberror.BlobUsesCustomerSpecifiedEncryption)
+	return bloberror.HasCode(err, bloberror.BlobUsesCustomerSpecifiedEncryption)
+}
+
+// isCold reports whether an object must be brought back from cold storage before it can be read. Google's never must.
+func isCold(err error) bool {
+	_, code := answerOf(err)
+	return code == "InvalidObjectState" || bloberror.HasCode(err, bloberror.BlobArchived)
 }

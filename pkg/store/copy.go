@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"filippo.io/age"
@@ -18,7 +19,8 @@ import (
 //
 // Memory doesn't grow with the size of an object, and nothing is decrypted to a disk. Only the listings are held whole.
 //
-// The agents' notes and verified.json are about one place, and stay there. pruned.json is the copy's own.
+// The agents' notes and verified.json are about one place, and stay there. pruned.json, the inventory and the retention rules in
+// the record are the copy's own.
 
 // CopyOptions say how a copy differs from its source.
 type CopyOptions struct {
@@ -32,7 +34,9 @@ type CopyOptions struct {
 	Unprotected bool
 	// Keep are the copy's rules. What they would delete is not copied.
 	Keep Keep
-	Now  time.Time
+	// DropRules are the rules in the copy's record that take the values of Keep.
+	DropRules []RuleName
+	Now       time.Time
 	// ScratchDir is for a segment that is too large for the memory, once it is encrypted anew.
 	ScratchDir string
 }
@@ -63,13 +67,19 @@ type CopyReport struct {
 	// LeftOut are the objects of the source that the copy lacks. OtherKey of them need another private key.
 	LeftOut  []Ignored `json:"leftOut,omitempty"`
 	OtherKey int       `json:"otherKey,omitempty"`
+	// Unprotected of them are from before the source was encrypted or signed.
+	Unprotected int `json:"unprotected,omitempty"`
+	// Lost of them have vanished from the source other than by pruning.
+	Lost int `json:"lost,omitempty"`
 	// Spared are the objects that are damaged or changed in the source, and of which the copy keeps its own.
 	Spared []string `json:"spared,omitempty"`
-	// Damaged says what is wrong in the copy after the run.
-	Damaged []string `json:"damaged,omitempty"`
 	// Pruned counts the objects that the rules have deleted from the copy.
 	Pruned      int   `json:"pruned"`
 	PrunedBytes int64 `json:"prunedBytes"`
+	// NotPruned says why the rules were not applied.
+	NotPruned string `json:"notPruned,omitempty"`
+	// Note says by which rules the copy's record keeps more than the given ones.
+	Note string `json:"note,omitempty"`
 	// Until is the newest time that the copy can restore; zero if there is none.
 	Until time.Time `json:"until,omitzero"`
 }
@@ -78,11 +88,15 @@ type CopyReport struct {
 type Copy struct {
 	Report CopyReport
 
-	options  CopyOptions
-	from, to *Archive   // the bucket of to is nil while its folder doesn't exist
-	keys     CopiedKeys // zero unless it encrypts anew
-	lines    []*copyLine
-	nodes    []NodeObject
+	options      CopyOptions
+	from, to     *Archive   // the bucket of to is nil while its folder doesn't exist
+	keys         CopiedKeys // zero unless it encrypts anew
+	keep         Keep       // what the given rules and the copy's record keep
+	cluster      Identity
+	sourcePolicy Policy
+	repairs      map[TimelineID]repair
+	lines        []*copyLine
+	nodes        []NodeObject
 	// firstStored is when the source got its bases. By the copy's own times, all of them would be as young as the first run.
 	firstStored map[Mark]time.Time
 	vanished    []*copyItem
@@ -103,9 +117,32 @@ func PlanCopy(ctx context.Context, from *Archive, to *Bucket, o CopyOptions) (*C
 	if err := c.admit(ctx, source, target); err != nil {
 		return nil, err
 	}
+	c.sourcePolicy, err = from.Policy(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.checkIdentities(ctx, source); err != nil {
+		return nil, err
+	}
+	if err := c.planRules(ctx); err != nil {
+		return nil, fmt.Errorf("read the copy: %w", err)
+	}
+	target, err = c.findRepairs(ctx, target)
+	if err != nil {
+		return nil, fmt.Errorf("read the copy: %w", err)
+	}
 	c.choose(source, target)
-	return c, c.checkIdentities(ctx, source)
+	return c, c.leaveOutLost(ctx, source, target)
 }
+
+// Target returns the copy. Call it after Run.
+func (c *Copy) Target() *Archive { return c.to }
+
+// Source returns the archive that is copied.
+func (c *Copy) Source() *Archive { return c.from }
+
+// Cluster returns the cluster of the source's newest timeline.
+func (c *Copy) Cluster() Identity { return c.cluster }
 
 // Run adds what is missing to the archive in a bucket, and then applies the rules. It calls progress, one call at a time,
 // with the bytes that are done. An object that can't be read is in the report, and is no error.
@@ -113,8 +150,19 @@ func PlanCopy(ctx context.Context, from *Archive, to *Bucket, o CopyOptions) (*C
 // It takes the timelines from the oldest, so that the times of their uploads don't make one look like a restored copy.
 func (c *Copy) Run(ctx context.Context, to *Bucket, progress func(bytes int64)) error {
 	c.to.bucket = to
+	// A copy that lacks something of the source is another place. Otherwise its rules might change the source's.
+	if hasRules := !c.options.Keep.IsZero() || len(c.options.DropRules) > 0; hasRules && c.Report.Missing == (CopyCounts{}) {
+		if err := c.checkOtherPlace(ctx); err != nil {
+			return err
+		}
+	}
 	q := &copyQueue{done: func(item *copyItem, err error) { c.note(item, err, progress) }}
 	nodes := c.nodeItems()
+	if len(c.lines) > 0 {
+		if err := c.recordPolicy(ctx); err != nil {
+			return fmt.Errorf("store the copy's record: %w", err)
+		}
+	}
 	for _, l := range c.lines {
 		if err := c.openTimeline(ctx, l); err != nil { // first of all, because it says for which keys the copy is
 			return err
@@ -180,11 +228,13 @@ func (c *Copy) copyTimeline(ctx context.Context, q *copyQueue, l *copyLine) erro
 	if err := c.recordGaps(ctx, l, after, len(c.vanished) > vanished); err != nil {
 		return err
 	}
-	for _, damage := range after.Damaged {
-		c.Report.Damaged = append(c.Report.Damaged, damage.Error())
+	for _, end := range except(l.source.successors, after.successors) {
+		if err := c.to.putSuccessor(ctx, t.ID, end); err != nil {
+			return err
+		}
 	}
-	if s, found := after.firstStranded(l.segments); found {
-		c.Report.Damaged = append(c.Report.Damaged, fmt.Sprintf("the changes before %s are missing", c.to.key(t.ID, s.object())))
+	if err := c.noteRepairs(ctx, after); err != nil {
+		return err
 	}
 	_, until := after.Latest()
 	c.Report.Until = later(c.Report.Until, until)
@@ -211,6 +261,9 @@ func (c *Copy) leaveOut(key string, why error) {
 	c.Report.LeftOut = append(c.Report.LeftOut, Ignored{key, why.Error()})
 	if errors.Is(why, ErrSealed) {
 		c.Report.OtherKey++
+	}
+	if errors.Is(why, errUnprotected) {
+		c.Report.Unprotected++
 	}
 }
 
@@ -239,15 +292,20 @@ func (c *Copy) prune(ctx context.Context) error {
 	if c.options.Keep.IsZero() {
 		return nil
 	}
-	if c.Report.Added == (CopyCounts{}) { // or else the copy lacked something that the source has, and so is another place
-		if err := c.checkOtherPlace(ctx); err != nil {
-			return err
-		}
-	}
 	pruner := RepeatedPruner{store: Pruner{firstStored: c.firstStored}}
 	err := pruner.Prune(ctx, c.to, c.options.Keep, c.options.Now, func(p *Pruning) {
 		c.Report.Pruned, c.Report.PrunedBytes = c.Report.Pruned+len(p.Names), c.Report.PrunedBytes+p.Bytes
+		if p.Timeline == "" {
+			c.Report.Note = p.Note
+		}
+		if slices.ContainsFunc(p.Ignored, func(i Ignored) bool { return i.Reason == BeforeRecord }) {
+			c.Report.Note = "some old backups in the copy are not deleted: they were " + BeforeRecord
+		}
 	})
+	if held, ok := errors.AsType[*HeldError](err); ok {
+		c.Report.NotPruned = held.Error()
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("the copy is made, but its old backups can't be deleted: %w", err)
 	}

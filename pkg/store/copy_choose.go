@@ -18,6 +18,8 @@ type holdings struct {
 	documents map[TimelineID]Timeline
 	indexes   map[TimelineID][]index
 	nodes     []NodeObject
+	// unprotected are the bases from before the archive was encrypted or signed. They are not among timelines.
+	unprotected map[TimelineID][]Base
 }
 
 // holdings lists an archive. One without a bucket is empty.
@@ -30,6 +32,7 @@ func (a *Archive) holdings(ctx context.Context) (h holdings, err error) {
 		return h, err
 	}
 	h.documents, h.indexes = map[TimelineID]Timeline{}, map[TimelineID][]index{}
+	h.unprotected = map[TimelineID][]Base{}
 	for _, t := range timelines {
 		indexes, err := a.indexes(ctx, t.ID) // before the segments, so that none is newer than they are
 		if err != nil {
@@ -40,21 +43,12 @@ func (a *Archive) holdings(ctx context.Context) (h holdings, err error) {
 			return h, err
 		}
 		h.indexes[t.ID] = slices.DeleteFunc(indexes, func(x index) bool { return strings.HasSuffix(x.name, ".tmp") })
-		h.timelines, h.documents[t.ID] = append(h.timelines, a.SinceProtected(c)), t
+		protected := a.SinceProtected(c)
+		h.timelines, h.documents[t.ID] = append(h.timelines, protected), t
+		h.unprotected[t.ID] = c.Without(marksIn(protected.Bases), nil).Bases
 	}
-	folder := NodeFolder{a}
-	nodes, err := folder.Nodes(ctx)
-	if err != nil {
-		return h, err
-	}
-	for _, node := range nodes {
-		list, err := folder.List(ctx, node)
-		if err != nil {
-			return h, err
-		}
-		h.nodes = append(h.nodes, list...)
-	}
-	return h, nil
+	h.nodes, err = NodeFolder{a}.listAll(ctx)
+	return h, err
 }
 
 // timeline returns nil if the archive doesn't have it.
@@ -94,12 +88,14 @@ func (c *Copy) choose(source, target holdings) {
 	for _, b := range source.bases() {
 		c.firstStored[b.Mark] = b.Stored
 	}
-	plans, expired := c.planTogether(source, target), expiredIn(source, target)
+	plans := c.planTogether(source, target)
 	for _, from := range source.timelines {
 		id := from.Timeline.ID
 		plan := cmp.Or(plans[id], &Pruning{})
 		l := &copyLine{document: source.documents[id], source: from, target: target.timeline(id), notKept: plan.Holes}
-		if plan.Whole || expired[id] {
+		c.cluster = from.Timeline.Identity
+		c.leaveOutUnprotected(l, source.unprotected[id])
+		if plan.Whole {
 			c.Report.NotKept += len(from.Bases) + len(from.Segments)
 			continue
 		}
@@ -123,7 +119,7 @@ func (c *Copy) choose(source, target holdings) {
 
 // planTogether returns what the copy's rules would delete if it had all of the source.
 func (c *Copy) planTogether(source, target holdings) map[TimelineID]*Pruning {
-	if c.options.Keep.IsZero() {
+	if c.keep.IsZero() {
 		return nil
 	}
 	joined := map[TimelineID]*Contents{}
@@ -143,7 +139,7 @@ func (c *Copy) planTogether(source, target holdings) map[TimelineID]*Pruning {
 		all = append(all, joined[t.ID])
 	}
 	plans := map[TimelineID]*Pruning{}
-	for _, p := range PlanPruning(all, c.options.Keep, c.options.Now) {
+	for _, p := range PlanPruning(all, c.keep, c.options.Now) {
 		plans[p.Timeline] = p
 	}
 	return plans
@@ -179,19 +175,14 @@ func namesOf(segments []Segment) map[segment.Name]Segment {
 	return names
 }
 
-// expiredIn returns the timelines that the copy has pruned entirely. That leaves no record, but a timeline is copied before
-// those that continue it.
-func expiredIn(source, target holdings) map[TimelineID]bool {
-	continued, expired := map[TimelineID]bool{}, map[TimelineID]bool{}
-	for _, c := range target.timelines {
-		continued[c.Timeline.Parent] = true
-	}
-	for _, c := range slices.Backward(source.timelines) { // children first
-		if t := c.Timeline; continued[t.ID] {
-			continued[t.Parent], expired[t.ID] = true, target.timeline(t.ID) == nil
+// leaveOutUnprotected reports the bases of a timeline that are not read, unless the copy has them or has pruned them.
+func (c *Copy) leaveOutUnprotected(l *copyLine, bases []Base) {
+	held := marksOf(l.held().Bases)
+	for _, b := range bases {
+		if !held[b.Mark] && !touches(l.held().Pruned, b.Info.Last, b.Info.Last) {
+			c.leaveOut(c.from.key(l.document.ID, b.name("base")), errUnprotected)
 		}
 	}
-	return expired
 }
 
 // touches reports whether a hole has one of some revisions.
@@ -208,7 +199,7 @@ func (c *Copy) chooseBases(l *copyLine, plan *Pruning) {
 			c.Report.NotKept++
 		case b.Refused != nil:
 			c.leaveOut(c.from.key(l.document.ID, b.name("base")), b.Refused)
-		case slices.Contains(l.held().broken, b.Mark): // the report names the copy's damage
+		case slices.Contains(l.held().coldBases, b.Mark):
 		default:
 			l.bases = append(l.bases, b)
 			c.Report.Missing.add(baseKind, b.Info.StoredSize)
@@ -220,7 +211,7 @@ func (c *Copy) chooseBases(l *copyLine, plan *Pruning) {
 // history has their revisions: pruning has deleted them without a record.
 func (c *Copy) chooseSegments(l *copyLine, plan *Pruning) {
 	held, goes := namesOf(slices.Concat(l.held().Segments, l.held().cut)), namesOf(plan.Segments)
-	bases := slices.Concat(l.held().Bases, l.bases)
+	bases, sound := slices.Concat(l.held().Bases, l.bases), namesOf(l.held().Segments)
 	l.suspects = map[segment.Name]Segment{}
 	pruned := false
 	for _, s := range l.source.Segments {
@@ -230,7 +221,7 @@ func (c *Copy) chooseSegments(l *copyLine, plan *Pruning) {
 		pruned = !has && (afterPruned || touches(l.held().Pruned, s.Last, s.Last))
 		_, unwanted := goes[s.Name]
 		switch {
-		case has && (unwanted || c.couldBeCopyOf(own, s)):
+		case has && (unwanted || sound[s.Name].Size > 0 && c.couldBeCopyOf(own, s)):
 			continue
 		case has:
 			l.suspects[s.Name] = own
@@ -288,23 +279,26 @@ func (c *Copy) chooseOthers(l *copyLine, plan *Pruning, indexes, heldIndexes []i
 
 // noteDamage reports the objects of a timeline that the source lists as damaged.
 func (c *Copy) noteDamage(l *copyLine) {
-	note := func(object string, held bool, last segment.Revision) {
+	note := func(object string, held, cold bool, last segment.Revision) {
 		switch key := c.from.key(l.document.ID, object); {
+		case held && cold, !held && touches(l.held().Pruned, last, last):
 		case held:
 			c.Report.Spared = append(c.Report.Spared, key)
-		case !touches(l.held().Pruned, last, last):
-			c.leaveOut(key, errors.New("it is damaged, incomplete or in cold storage"))
+		case cold:
+			c.leaveOut(key, ErrCold)
+		default:
+			c.leaveOut(key, errors.New("it is damaged or incomplete"))
 		}
 	}
-	if l.document.Damage != nil {
-		note(timelineObject, l.target != nil && l.target.Timeline.Damage == nil, 0)
+	if damage := l.document.Damage; damage != nil {
+		note(timelineObject, l.target != nil && !isDamage(l.target.Timeline.Damage), errors.Is(damage, ErrCold), 0)
 	}
-	bases, segments := marksOf(l.held().Bases), namesOf(l.held().Segments)
+	bases, segments := slices.Concat(marksIn(l.held().Bases), l.held().coldBases), namesOf(l.held().Segments)
 	for _, m := range l.source.broken {
-		note(m.name("base"), bases[m], m.Revision)
+		note(m.name("base"), slices.Contains(bases, m), slices.Contains(l.source.coldBases, m), m.Revision)
 	}
 	for _, s := range l.source.cut {
-		note(s.object(), segments[s.Name].Size > 0, s.Last)
+		note(s.object(), segments[s.Name].Size > 0, false, s.Last)
 	}
 }
 
@@ -351,18 +345,4 @@ func outside(holes []Hole, spans []Span) []Hole {
 		holes = rest
 	}
 	return holes
-}
-
-// firstStranded returns the first of some segments that the timeline has, and that no base leads to although one is older.
-func (c *Contents) firstStranded(segments []Segment) (Segment, bool) {
-	spans, held := c.Spans(), namesOf(c.Segments)
-	for _, s := range segments {
-		reached := slices.ContainsFunc(spans, func(span Span) bool { return span.First <= s.Last && s.Last <= span.Last })
-		if own, has := held[s.Name]; has && !reached && !touches(c.Pruned, s.Last, s.Last) {
-			if len(c.Bases) > 0 && c.Bases[0].Info.Last < s.First {
-				return own, true
-			}
-		}
-	}
-	return Segment{}, false
 }

@@ -97,6 +97,7 @@ const (
 	copyHasOtherSigner copyProblem = "the copy is not signed like the backups of this run, so its readers would refuse some"
 	copyNeedsSigner    copyProblem = "the archive is signed, and backups that are encrypted anew need a new signature"
 	copyNeedsNodeKeys  copyProblem = "the node files have a key of their own, and the archive's new key would open them"
+	copyForOtherKey    copyProblem = "no given private key would open the copy, and one of them opens nothing in the source either"
 	copySourceChanged  copyProblem = "the source has lost the encryption or the signature of earlier runs, so its backups may be forged"
 )
 
@@ -122,6 +123,8 @@ func (e *copyKeysError) ways(f hint.Failure) []command.Text {
 	case copySourceChanged:
 		return append(hint.Texts("find out who has changed the source; if it has a new writer, name that: %s", rerun.Set("--trusted-writer", rerun.Key)),
 			command.Textf("or take it as it is: %s", rerun.Overrule(rerun.Unprotected).Without("--trusted-writer")))
+	case copyForOtherKey:
+		return hint.Texts("pass the public key of the new key file, or leave out the key file that is not needed: %s", rerun.Set("--recipient", rerun.Key))
 	case copyHasOldKeys:
 		return waysToNewLocation(f)
 	}
@@ -186,10 +189,17 @@ func (c *Copy) admitBytes(source, target holdings) error {
 		return &copyKeysError{copyHasNewKeys}
 	case len(heldSigners) > 0 && !sameSigner && !known:
 		return &copyKeysError{copyHasOtherSigner}
-	case HasEncrypted(held) && !shared && !sameSigner:
+	case shared, sameSigner, haveSameRecipients(bases, held):
+	case HasEncrypted(held):
 		return &copyKeysError{copyKeysUnknown}
 	}
 	return nil
+}
+
+// haveSameRecipients reports whether the newest of some bases names the same keys as one that the copy holds, as after a wipe.
+func haveSameRecipients(bases, held []Base) bool {
+	keys := slices.MaxFunc(bases, func(a, b Base) int { return a.Time.Compare(b.Time) }).Info.Recipients
+	return len(keys) > 0 && slices.ContainsFunc(held, func(b Base) bool { return slices.Equal(b.Info.Recipients, keys) })
 }
 
 // haveSameBytes reports whether the copy of a timeline has not been encrypted anew.
@@ -368,8 +378,8 @@ func (c *Copy) checkIdentities(ctx context.Context, source holdings) error {
 	if len(ofBases) == 0 && HasEncrypted(source.bases()) {
 		return fmt.Errorf("nothing is copied from %s: %w: no given key opens its backups", c.from.Location(), ErrSealed)
 	}
-	if len(source.nodes) == 0 {
-		return nil
+	if err := c.checkNewKeyFits(ctx, source); err != nil || len(source.nodes) == 0 {
+		return err
 	}
 	newest := slices.MaxFunc(source.nodes, func(a, b NodeObject) int { return a.Time.Compare(b.Time) })
 	body, err := NodeFolder{c.from}.body(ctx, newest)
@@ -389,9 +399,12 @@ func (c *Copy) checkIdentities(ctx context.Context, source holdings) error {
 	return nil
 }
 
+// ageHeaderSize is enough of a file's start to find out which keys open it.
+const ageHeaderSize = 256 << 10
+
 // identitiesOfBases returns the private keys that open the newest encrypted base that any of them opens. It tries a few.
 func (a *Archive) identitiesOfBases(ctx context.Context, h holdings, identities []age.Identity) ([]age.Identity, error) {
-	const mostTries, header = 8, 256 << 10
+	const mostTries = 8
 	tries := 0
 	for _, c := range slices.Backward(h.timelines) {
 		for _, b := range slices.Backward(c.Bases) {
@@ -399,7 +412,7 @@ func (a *Archive) identitiesOfBases(ctx context.Context, h holdings, identities 
 				continue
 			}
 			tries++
-			head, err := a.bucket.readStart(ctx, a.key(c.Timeline.ID, a.baseObject(b.Mark, true)), header)
+			head, err := a.bucket.readStart(ctx, a.key(c.Timeline.ID, a.baseObject(b.Mark, true)), ageHeaderSize)
 			if err != nil && !unusable(err) {
 				return nil, err
 			}

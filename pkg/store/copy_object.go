@@ -26,8 +26,9 @@ var (
 	errReadBack = hint.New("the store doesn't return what was written",
 		hint.Store.Say("check the copy's store, its disks and any proxy in front of it, then run this again: %s", rerun.Same()))
 
-	errSpared    = errors.New("the copy has its own")
-	errNameTaken = errors.New("the copy has another object with this name")
+	errSpared      = errors.New("the copy has its own")
+	errUnprotected = errors.New("it is from before the archive was encrypted or signed")
+	errNameTaken   = errors.New("the copy has another object with this name")
 )
 
 // smallObject is the size in bytes up to which an object waits for its turn in memory.
@@ -122,7 +123,10 @@ func (c *Copy) readBack(ctx context.Context, key string) (written, error) {
 
 // discard deletes an object of the copy that is known to be wrong.
 func (c *Copy) discard(ctx context.Context, key string) error {
-	if err := c.to.bucket.Delete(ctx, key); err != nil && !errors.Is(err, ErrNotFound) {
+	switch err := c.to.bucket.Delete(ctx, key); {
+	case errors.Is(err, ErrDenied):
+		return errIrreplaceable
+	case err != nil && !errors.Is(err, ErrNotFound):
 		return fmt.Errorf("delete %s: %w", key, err)
 	}
 	return nil
@@ -158,10 +162,18 @@ func (c *Copy) pass(w io.Writer, body io.Reader, sealed bool) error {
 	return err
 }
 
-func (c *Copy) baseItem(timeline TimelineID, b Base) *copyItem {
+func (c *Copy) baseItem(l *copyLine, b Base) *copyItem {
+	timeline := l.document.ID
 	return &copyItem{
 		key: c.from.key(timeline, b.name("base")), kind: baseKind, size: b.Info.StoredSize, at: b.Time, last: b.Info.Last,
-		copy: func(ctx context.Context, t turn) error { return c.copyBase(ctx, t, timeline, b) },
+		copy: func(ctx context.Context, t turn) error {
+			if slices.Contains(l.held().broken, b.Mark) {
+				if err := c.discardDamaged(ctx, timeline, b); err != nil {
+					return err
+				}
+			}
+			return c.copyBase(ctx, t, timeline, b)
+		},
 	}
 }
 
@@ -184,6 +196,7 @@ func (c *Copy) copyBase(ctx context.Context, t turn, timeline TimelineID, b Base
 	info, err := encodeDocument(d.Content, func([]byte) []byte { return d.Signature })
 	if c.Report.NewKeys {
 		b.Info.StoredSize, b.Info.StoredSHA256 = data.size, hex.EncodeToString(data.sum[:])
+		b.Info.Recipients, _ = KeyIDs(c.options.Recipients) // admitNewKeys has checked them
 		info, err = encodeDocument(b.Info, func(content []byte) []byte { return c.to.sign(infoKey, content) })
 	}
 	if err := errors.Join(err, t.wait(ctx)); err != nil {
@@ -289,7 +302,7 @@ func (c *Copy) copySegment(ctx context.Context, t turn, l *copyLine, s Segment) 
 func (c *Copy) checkReplaceable(ctx context.Context, timeline TimelineID, own, original Segment) error {
 	err := c.to.CheckSegment(ctx, timeline, own)
 	switch {
-	case errors.Is(err, ErrDamaged) && !unreadable(err), errors.Is(err, ErrNotFound):
+	case isDamage(err) && !unreadable(err), errors.Is(err, ErrNotFound):
 		return c.from.CheckSegment(ctx, timeline, original)
 	case err == nil || unusable(err):
 		return errSpared

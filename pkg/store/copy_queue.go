@@ -63,7 +63,7 @@ func (c *Copy) dataItems(l *copyLine) []*copyItem {
 		all = append(all, c.segmentItem(l, s))
 	}
 	for _, b := range l.bases {
-		all = append(all, c.baseItem(l.document.ID, b))
+		all = append(all, c.baseItem(l, b))
 	}
 	slices.SortStableFunc(all, func(a, b *copyItem) int { return cmp.Compare(a.last, b.last) })
 	lanes := [][]*copyItem{nil, nil}
@@ -145,6 +145,6 @@ func (q *copyQueue) finish(ctx context.Context, item *copyItem, err error, fail 
 
 // isAboutObject reports whether the other objects can be copied after an error.
 func isAboutObject(err error) bool {
-	kinds := []error{ErrSealed, ErrOtherCluster, errSpared, errNameTaken}
+	kinds := []error{ErrSealed, ErrOtherCluster, errSpared, errNameTaken, errIrreplaceable}
 	return unusable(err) || slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }

@@ -175,7 +175,7 @@ func (o *original) copy(to *Bucket, options CopyOptions) CopyReport {
 
 func (o *original) prune(a *Archive, keep Keep) {
 	o.t.Helper()
-	o.must(new(RepeatedPruner).Prune(o.t.Context(), a.Own(), keep, o.now, func(*Pruning) {}))
+	o.must((&RepeatedPruner{Decided: true}).Prune(o.t.Context(), a.Own(), keep, o.now, func(*Pruning) {}))
 }
 
 // plainText returns all that an archive has, decrypted, by the objects' names.
@@ -245,7 +245,7 @@ func (o *original) wantAll(to *Bucket, key age.Identity) {
 func filesIn(dir string) map[string]string {
 	files := map[string]string{}
 	need(0, fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() {
+		if err == nil && !entry.IsDir() && !strings.HasPrefix(path, "prod/main/records/") { // each archive has its own
 			files[path] = string(need(os.ReadFile(filepath.Join(dir, path))))
 		}
 		return err
@@ -478,9 +478,14 @@ func TestCopyKeepsTheNodeFilesKeyApart(t *testing.T) {
 
 // watchedStore returns a bucket whose requests pass a func, and its folder.
 func (o *original) watchedStore(around func(r *http.Request, serve func())) (_ *Bucket, dir string) {
+	return o.storeBehind(func(_ http.ResponseWriter, r *http.Request, serve func()) { around(r, serve) })
+}
+
+// storeBehind is watchedStore for a func that may answer by itself.
+func (o *original) storeBehind(around func(w http.ResponseWriter, r *http.Request, serve func())) (_ *Bucket, dir string) {
 	server := s3.StartFake(o.t)
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		around(r, func() { server.Handler().ServeHTTP(w, r) })
+		around(w, r, func() { server.Handler().ServeHTTP(w, r) })
 	}))
 	o.t.Cleanup(front.Close)
 	access := Access{Env: map[string]string{"AWS_ACCESS_KEY_ID": server.AccessKey, "AWS_SECRET_ACCESS_KEY": server.SecretKey}}
@@ -492,13 +497,7 @@ func unsound(ctx context.Context, dir string) error {
 	b := need(OpenBucket(ctx, dir, false))
 	h, err := need(NewArchive(b, copiedID, Keys{})).holdings(ctx)
 	for _, c := range h.timelines {
-		err = errors.Join(err, errors.Join(c.Damaged...))
-		if s, found := c.firstStranded(c.Segments); found {
-			err = errors.Join(err, fmt.Errorf("nothing leads to %s", s))
-		}
-		if trace, found := c.Beyond(); found && trace.Lost {
-			err = errors.Join(err, errors.New(trace.String()))
-		}
+		err = errors.Join(err, errors.Join(c.ListedDamage()...))
 	}
 	return errors.Join(err, b.Close())
 }
@@ -758,7 +757,7 @@ func TestCopyCarriesNoDamageOver(t *testing.T) {
 		segments := objectsIn(o.dir, "seg-*")
 		flipLastByte(segments[0])
 		o.must(errors.Join(os.Remove(segments[1]), os.Truncate(segments[2], 300), os.Truncate(segments[3], 0), os.Truncate(objectsIn(o.dir, "*.info")[0], 9)))
-		if r := o.copy(to, options); len(r.Spared) < 2 || len(r.LeftOut)+len(r.Damaged) > 0 || !maps.Equal(filesIn(dir), held) {
+		if r := o.copy(to, options); len(r.Spared) < 2 || len(r.LeftOut) > 0 || unsound(t.Context(), dir) != nil || !maps.Equal(filesIn(dir), held) {
 			t.Errorf("after damage to what it has: %+v", r)
 		}
 		o.addDays(2)
@@ -770,7 +769,7 @@ func TestCopyCarriesNoDamageOver(t *testing.T) {
 		o.archive.keys = Keys{Signer: writer.Signer}
 		o.addSegments(1)
 		r := o.copy(to, options)
-		if _, err := plainText(t.Context(), o.reader(to, key)); err != nil || len(r.LeftOut) != 6 || len(r.Damaged) != 1 {
+		if _, err := plainText(t.Context(), o.reader(to, key)); err != nil || len(r.LeftOut) != 6 || unsound(t.Context(), dir) == nil {
 			t.Errorf("after damage and forgeries among the new objects: %+v, %v", r, err)
 		}
 	})
@@ -787,7 +786,7 @@ func TestCopyRepairsWhatAPowerFailureLeaves(t *testing.T) {
 		for _, info := range objectsIn(dir, "*.info") {
 			o.must(os.Remove(info))
 		}
-		if r := o.copy(to, options); len(r.LeftOut)+len(r.Damaged) > 0 {
+		if r := o.copy(to, options); len(r.LeftOut) > 0 || unsound(t.Context(), dir) != nil {
 			t.Errorf("%+v", r)
 		}
 		o.wantAll(to, key)
@@ -811,13 +810,18 @@ func TestCopyHasItsOwnRules(t *testing.T) {
 				t.Errorf("a later run with rules: %+v, %v", r, objectsIn(few, "*.info"))
 			}
 		}
+		if r := o.copy(o.folder(pruned), rules); len(objectsIn(pruned, "*.info")) != len(objectsIn(all, "*.info"))+2 || !strings.Contains(r.Note, BeforeRecord) {
+			t.Errorf("rules for a copy that has had none: %+v", r)
+		}
+		rules.DropRules = []RuleName{KeepAll}
 		if r := o.copy(o.folder(pruned), rules); r.Pruned == 0 {
 			t.Errorf("rules for a whole copy: %+v", r)
 		}
-		for _, later := range []CopyOptions{rules, options} {
-			if r := o.copy(o.folder(pruned), later); r.Added.Bases+r.Added.Segments > 0 || r.Pruned > 0 {
-				t.Errorf("it brings back what it has pruned: %+v", r)
-			}
+		if r := o.copy(o.folder(pruned), rules); r.Added.Bases+r.Added.Segments > 0 || r.Pruned > 0 {
+			t.Errorf("it brings back what it has pruned: %+v", r)
+		}
+		if r := o.copy(o.folder(pruned), options); r.Added.Bases != 3 { // nothing records a timeline that was pruned entirely
+			t.Errorf("without rules, it adds more or less than the first timeline: %+v", r)
 		}
 		o.copy(o.folder(all), options)
 		want := filesIn(all)
@@ -841,7 +845,7 @@ func TestCopyOfASourceThatIsPrunedMeanwhile(t *testing.T) {
 		o.must(c.Run(t.Context(), to, func(int64) {}))
 		o.wantAll(to, key)
 		held := need(o.reader(to).Contents(t.Context(), o.line))
-		if c.Report.Vanished == 0 || len(c.Report.LeftOut)+len(c.Report.Damaged) > 0 || len(held.Pruned) != len(held.Spans())-1 {
+		if c.Report.Vanished == 0 || len(c.Report.LeftOut) > 0 || len(held.Pruned) != len(held.Spans())-1 {
 			t.Errorf("%+v, with the holes %v between %v", c.Report, held.Pruned, held.Spans())
 		}
 		c = need(o.addDays(1).plan(to, options))
@@ -863,6 +867,7 @@ func TestTheRulesOfACopySpareItsSource(t *testing.T) {
 		t.Errorf("%d of 4 bases are left, and the error is %v", len(bases), err)
 	}
 	o.copy(o.folder(other), CopyOptions{})
+	rules.DropRules = []RuleName{KeepAll}
 	if report := o.copy(o.folder(other), rules); report.Added != (CopyCounts{}) || report.Pruned == 0 {
 		t.Errorf("a real copy that is complete: %+v", report)
 	}

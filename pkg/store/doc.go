@@ -7,7 +7,10 @@
 // Contents.Chain finds what a restore to a revision has to read.
 //
 // Each object is written once, appears only when it is complete, and never changes. Its name
-// contains what a plan needs: revisions, time and writer. Only Prune deletes.
+// contains what a plan needs: revisions, time and writer. Only Prune deletes intact backups.
+//
+// Beside the timelines are the archive's record of its keys and retention rules ([Policy]), which writers and pruning check,
+// and its inventory, from which a [Survey] knows what is lost.
 //
 // # How old a backup is
 //
@@ -21,8 +24,8 @@
 //
 // # What pruning reads
 //
-//   - Each run reads the list of objects, and each timeline.json, .info and pruned.json.
-//   - A run that deletes reads the first byte of each kept base, and the envelope of each segment that goes.
+//   - Each run reads the record, the list of objects, and each timeline.json, .info and pruned.json.
+//   - A run that deletes reads the inventory, the first byte of each kept base, and the envelope of each segment that goes.
 //   - Above the maximum size, a process reads the envelope of every segment once.
 //   - The first run that deletes reads the base that the kept changes start from, in each timeline.
 //   - A writer's later runs read the newest base, whenever the last checked one is due for deletion or older than the
@@ -46,9 +49,10 @@
 //
 // # Restored copies
 //
-// A copy becomes the successor of its original when it has run alone for longer than both ran together: at least five
-// minutes, and at most a day. If they ran together for over an hour, the original's last backups stay. After a restore in
-// place, a writer deletes nothing for an hour.
+// A copy becomes the successor of its original only when a person names it: see [Survey.NameSuccessor]. Until then, the
+// backups of a copy that runs, or has outlived its original, don't count against the original's. The original of a successor
+// ages like any old timeline if they ran together for less than an hour, and the successor alone for over a day. Otherwise
+// its last backups stay. After a restore in place, a writer deletes nothing for an hour.
 //
 // # Requests
 //

@@ -23,6 +23,8 @@ import (
 // public keys.
 type Keys struct {
 	Recipients []age.Recipient
+	// Temporary is the one of them whose private key exists only in the writer's memory; it may be nil. It is not recorded.
+	Temporary  age.Recipient
 	Identities []age.Identity
 	// Signer signs bases and segments when they are written; nil if they are not signed.
 	Signer ed25519.PrivateKey

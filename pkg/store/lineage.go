@@ -1,6 +1,7 @@
 package store
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
@@ -33,17 +34,65 @@ func Current(all []*Contents) (current *Contents) {
 // Of two etcds that ran side by side, the original is the one whose cluster ID came into the archive first. Parents don't
 // show that: a writer may have continued the other etcd's timeline.
 //
-// A copy becomes the original's successor when it has run alone for longer than both ran together: for at least five
-// minutes, and at most a day.
+// A copy takes its original's place only if a person names it with [Survey.NameSuccessor]. That it has outlived the original
+// shows nothing: a forgotten drill does that too.
 func Copies(all []*Contents) map[TimelineID]bool {
-	beside, copies := sideBySide(all), map[TimelineID]bool{}
+	copies := sideBySide(all)
+	rest := maps.Clone(copies)
 	for _, c := range all {
-		if beside[c.Timeline.ID] {
-			together, alone := overlap(all, beside, c.Timeline.Identity.Cluster)
-			copies[c.Timeline.ID] = alone <= min(max(together, maxSkew), spared)
+		if copies[c.Timeline.ID] && isSuccessor(all, copies, c.Timeline.Identity.Cluster) {
+			rest[c.Timeline.ID] = false
 		}
 	}
-	return copies
+	return rest
+}
+
+// isSuccessor reports whether a person has named the etcd with a cluster ID as the successor of its original. That is void once
+// the original is backed up again. copies is the result of sideBySide.
+func isSuccessor(all []*Contents, copies map[TimelineID]bool, cluster string) bool {
+	for _, c := range all {
+		if c.Timeline.Identity.Cluster == cluster && len(c.successors) > 0 {
+			if end := endOfOriginal(all, copies, c.Timeline.ID); !end.After(slices.MaxFunc(c.successors, time.Time.Compare)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// endOfOriginal returns the time of the newest state of the etcds that came before a copy.
+func endOfOriginal(all []*Contents, copies map[TimelineID]bool, of TimelineID) (end time.Time) {
+	originals, before := map[TimelineID]bool{}, true
+	for _, c := range all {
+		t := c.Timeline
+		before = before && t.ID != of
+		if goesOn := t.Reason == Gap && originals[t.Parent]; !copies[t.ID] && (before || goesOn) {
+			originals[t.ID], end = true, later(end, c.reached())
+		}
+	}
+	return end
+}
+
+// StillWrites is how far the end of a timeline may be behind while its writer runs. An idle one writes once a minute.
+const StillWrites = 90 * time.Second
+
+// Rival returns the copy that was written to last, if that was about as late as its original, or later; nil if there is none.
+// outlived means that it has gone on without the original, so that only a person can say which of them is the cluster.
+func Rival(all []*Contents) (rival *Contents, outlived bool) {
+	copies := Copies(all)
+	var original, copied time.Time
+	for _, c := range all {
+		switch end := c.reached(); {
+		case !copies[c.Timeline.ID]:
+			original = later(original, end)
+		case end.After(copied):
+			rival, copied = c, end
+		}
+	}
+	if rival == nil || original.Sub(copied) > StillWrites {
+		return nil, false
+	}
+	return rival, copied.Sub(original) > StillWrites
 }
 
 // overlap returns how long the copy with a cluster ID ran beside its original, and how long after it.
@@ -122,9 +171,7 @@ func (c *Contents) wentOn(next *Contents, end Mark) bool {
 }
 
 func (c *Contents) sameCluster(other *Contents) bool {
-	a, b := c.Timeline.Identity, other.Timeline.Identity
-	encrypted := (a.KubeSystemUID == "" || b.KubeSystemUID == "") && a.Fingerprint != ""
-	return SameCluster(a.Segment(), b.Segment()) == nil || encrypted && a.Fingerprint == b.Fingerprint
+	return c.Timeline.Identity.Same(other.Timeline.Identity)
 }
 
 // unfollowed returns the timelines that have a base, and no descendant with one. A copy ends no timeline.

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -21,6 +22,7 @@ func TestCopies(t *testing.T) {
 		return c
 	}
 	behind := func(c *Contents) { c.Timeline.Opened = at(-1000) }
+	named := func(c *Contents) { c.successors = []time.Time{at(20)} }
 	for name, test := range map[string]struct {
 		all     []*Contents
 		copies  []TimelineID
@@ -45,9 +47,15 @@ func TestCopies(t *testing.T) {
 		"the original is recovered beside its copy": {
 			[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 30), line("c", "b", "3", 21, 30)}, []TimelineID{"b"}, "c",
 		},
-		"the copy has outlived its original": {[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 31)}, nil, "b"},
+		"the copy has outlived its original": {[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 3100)}, []TimelineID{"b"}, "a"},
+		"and is named as its successor":      {[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 31, named)}, nil, "b"},
+		"but the original goes on":           {[]*Contents{line("a", "", "1", 0, 40), line("b", "a", "2", 10, 31, named)}, []TimelineID{"b"}, "a"},
+		"or does so after a gap": {
+			[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 31, named), line("c", "a", "1", 40, 41, func(c *Contents) { c.Timeline.Reason = Gap })},
+			[]TimelineID{"b"}, "c",
+		},
 		"and is then restored in place": {
-			[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 31), line("c", "b", "3", 32, 99)}, nil, "c",
+			[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 31, named), line("c", "b", "3", 32, 99)}, nil, "c",
 		},
 		"a drill gets the first cluster ID again": {
 			[]*Contents{line("a", "", "1", 0, 9), line("b", "a", "2", 10, 30), line("c", "b", "1", 20, 30, func(c *Contents) { c.Bases[0].Info.Last = 105 })}, []TimelineID{"c"}, "b",

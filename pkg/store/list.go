@@ -30,12 +30,15 @@ type Contents struct {
 	UncommittedMarks []Mark
 	// Damaged are the errors of objects that can't be used.
 	Damaged []error
+	// Cold are the errors of the documents that are in cold storage.
+	Cold []error
 	// Unrecognized are names that no version of the format defines.
 	Unrecognized []string
 	Bytes        int64 // size of all objects
 
-	broken []Mark    // of the bases among Damaged
-	cut    []Segment // the segments among Damaged
+	broken    []Mark    // of the bases among Damaged and Cold
+	coldBases []Mark    // those of broken whose .info is only in cold storage
+	cut       []Segment // the segments among Damaged
 	// doubted are segments that a Pruner has taken out of Segments, because somebody else may have added them.
 	doubted   []Segment
 	temporary []stored // files of uploads to a folder that have not finished
@@ -44,12 +47,51 @@ type Contents struct {
 		Segment
 		at time.Time
 	}
+	uploads     []storedAt // of Segments, in no order
+	wasVerified bool       // it has a verified.json
+	// successors has, for each time that a person has named its etcd as the successor of its original, the end of that original.
+	successors []time.Time
+	keepUntil  time.Time // as in Policy; set by a Pruner
 	// openedAt and writtenAt are when the store received timeline.json, and the last segment or idle note.
 	openedAt, writtenAt time.Time
 
 	infoBytes     map[Mark]int64 // sizes of the .info files
 	documentBytes int64          // size of the other documents
 	runs          []run          // of Segments; computed by joined
+}
+
+// storedAt is the store's time of a segment, in milliseconds.
+type storedAt struct {
+	segmentEnd
+	at int64
+}
+
+// segmentEnd identifies a segment in its timeline. Two writers may each have one that ends at the same revision.
+type segmentEnd struct {
+	last   segment.Revision
+	writer segment.WriterID
+}
+
+// storedAfter returns the segments in some ranges that the store dates after their range, ascending.
+func (c *Contents) storedAfter(ranges []Hole) []Segment {
+	rewritten := map[segmentEnd]bool{}
+	for _, u := range c.uploads {
+		for _, h := range ranges {
+			if h.First <= u.last && u.last <= h.Last && u.at > h.At.UnixMilli() {
+				rewritten[u.segmentEnd] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(c.Segments), func(s Segment) bool { return !rewritten[segmentEnd{s.Last, s.Writer}] })
+}
+
+// unreadable notes why a document can't be used.
+func (c *Contents) unreadable(err error) {
+	if errors.Is(err, ErrCold) {
+		c.Cold = append(c.Cold, err)
+	} else {
+		c.Damaged = append(c.Damaged, err)
+	}
 }
 
 // Hole is a range of revisions that retention has deleted, so they are not reported as lost.
@@ -76,7 +118,7 @@ func (a *Archive) Contents(ctx context.Context, t Timeline) (*Contents, error) {
 	}
 	c := &Contents{Timeline: t, Segments: make([]Segment, 0, len(objects)), inFolder: a.bucket.dir != "", infoBytes: map[Mark]int64{}}
 	if t.Damage != nil {
-		c.Damaged = append(c.Damaged, t.Damage)
+		c.unreadable(t.Damage)
 	}
 	data, infos := map[string]stored{}, []Mark{}
 	for _, o := range objects {
@@ -111,6 +153,7 @@ func (c *Contents) sort(o stored, data map[string]stored) (Mark, bool) {
 		return Mark{}, false
 	} else if ok {
 		c.Segments, c.writtenAt = append(c.Segments, s), later(c.writtenAt, o.at)
+		c.uploads = append(c.uploads, storedAt{segmentEnd{s.Last, s.Writer}, o.at.UnixMilli()})
 		if o.at.After(c.lastPut.at) {
 			c.lastPut.Segment, c.lastPut.at = s, o.at
 		}
@@ -129,8 +172,15 @@ func (c *Contents) sort(o stored, data map[string]stored) (Mark, bool) {
 		data[o.name] = o
 		return Mark{}, false
 	}
-	if o.name == timelineObject {
+	switch o.name {
+	case timelineObject:
 		c.openedAt = o.at
+	case verifiedObject:
+		c.wasVerified = true
+	}
+	if end, err := time.Parse(successorPrefix+segment.TimeLayout, o.name); err == nil {
+		c.successors = append(c.successors, end)
+		return Mark{}, false
 	}
 	if o.name == timelineObject || o.name == prunedObject || o.name == verifiedObject {
 		c.documentBytes += min(o.size, maxInfo) // a planted one must not fill the archive
@@ -206,6 +256,8 @@ func (a *Archive) readInfos(ctx context.Context, c *Contents, data map[string]st
 			o, there, err = a.dataOf(ctx, c.Timeline.ID, b, data)
 		}
 		switch {
+		case errors.Is(err, ErrCold):
+			c.Cold, c.coldBases = append(c.Cold, err), append(c.coldBases, m)
 		case errors.Is(err, ErrDamaged):
 			c.Damaged = append(c.Damaged, err)
 		case errors.Is(err, ErrNotFound): // pruned since the listing
@@ -246,7 +298,8 @@ func (a *Archive) readPruned(ctx context.Context, c *Contents, objects []stored)
 		}
 	}
 	if errors.Is(err, ErrDamaged) {
-		c.Damaged, err = append(c.Damaged, err), nil
+		c.unreadable(err)
+		return nil
 	}
 	if errors.Is(err, ErrNotFound) { // deleted since the listing
 		return nil

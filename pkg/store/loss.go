@@ -34,8 +34,8 @@ const (
 
 // Loss is when the backups in a bucket began to be deleted or overwritten, other than by pruning. Its times are the store's.
 type Loss struct {
-	Began  time.Time // zero if there is no such loss
-	Before time.Time // for as-of: the bucket had all its backups then
+	Began  time.Time `json:"began"`  // zero if there is no such loss
+	Before time.Time `json:"before"` // for as-of: the bucket had all its backups then
 }
 
 // FindLoss returns the latest loss among the archives with the parts of an ID that are not empty. In a bucket as it was, that

@@ -13,11 +13,12 @@ import (
 )
 
 const (
-	timelineObject = "timeline.json"
-	prunedObject   = "pruned.json"
-	infoSuffix     = ".info"
-	baseSuffix     = ".db.zst"
-	ageSuffix      = ".age"
+	timelineObject  = "timeline.json"
+	prunedObject    = "pruned.json"
+	successorPrefix = "successor-"
+	infoSuffix      = ".info"
+	baseSuffix      = ".db.zst"
+	ageSuffix       = ".age"
 
 	timelineLayout = "20060102T150405Z"
 )

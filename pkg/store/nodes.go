@@ -51,6 +51,21 @@ func (o NodeObject) name() string {
 
 func (f NodeFolder) key(o NodeObject) string { return f.Archive.id.String() + "/" + o.String() }
 
+// listAll returns the files of all nodes.
+func (f NodeFolder) listAll(ctx context.Context) (all []NodeObject, _ error) {
+	nodes, err := f.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for list, err := range askAhead(ctx, nodes, f.List) {
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, list...)
+	}
+	return all, nil
+}
+
 // Nodes returns the names of the nodes that have a folder, in ascending order.
 func (f NodeFolder) Nodes(ctx context.Context) ([]string, error) {
 	names, err := f.Archive.bucket.folders(ctx, f.Archive.key(nodesFolder, ""))

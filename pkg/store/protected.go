@@ -34,6 +34,19 @@ func (k Keys) refusesPlain(sealed bool) bool { return k.OnlyEncrypted && !sealed
 // Signs reports whether what is written to the archive is signed.
 func (a *Archive) Signs() bool { return a.keys.Signer != nil }
 
+// SignedBy returns the archive for a command that signs the record with a key.
+func (a *Archive) SignedBy(key ed25519.PrivateKey) *Archive {
+	signing := *a
+	signing.keys.Signer = key
+	return &signing
+}
+
+// HasKeysOf reports whether this writer encrypts for the same keys as a base, as far as the base says.
+func (a *Archive) HasKeysOf(b Base) bool {
+	own, err := a.keys.RecipientIDs()
+	return err == nil && (len(b.Info.Recipients) == 0 || slices.Equal(own, b.Info.Recipients))
+}
+
 // AllBases returns the usable bases of all timelines, the oldest first. It lists no segments, unless the archive is a folder.
 func (a *Archive) AllBases(ctx context.Context) (all []Base, err error) {
 	folders, err := a.bucket.folders(ctx, a.id.String()+"/")

@@ -21,6 +21,17 @@ func (a *Archive) Prune(ctx context.Context, p *Pruning) error {
 	if p.Empty() {
 		return nil
 	}
+	unreleased := a.release(ctx, p)
+	if unreleased != nil && !IsFull(unreleased) {
+		return unreleased
+	}
+	if err := a.deleteListed(ctx, p); err != nil || unreleased == nil {
+		return err
+	}
+	return a.release(ctx, p) // now there is room for it
+}
+
+func (a *Archive) deleteListed(ctx context.Context, p *Pruning) error {
 	if err := a.recordWithRoom(ctx, p); err != nil {
 		return fmt.Errorf("record the revisions to prune: %w", err)
 	}

@@ -29,25 +29,22 @@ type Pruner struct {
 	intact map[TimelineID]Mark             // the base that was last read back
 	// firstStored is when another store got the bases that were copied from it.
 	firstStored map[Mark]time.Time
+	keepUntil   time.Time // as in Policy
 }
 
 // Plan returns what the rules delete from each timeline, and what is left alone. It downloads no base. If the error is
 // only about damaged timelines (OnlyDamaged), it also returns the plans of the others. Other errors are SignedError and
 // the store's.
 func (r *Pruner) Plan(ctx context.Context, a *Archive, keep Keep, now time.Time) ([]*Pruning, error) {
-	timelines, damage := a.Timelines(ctx)
-	if damage = Unlisted(timelines, damage); damage != nil && !OnlyDamaged(damage) {
-		return nil, damage
+	all, damage, err := a.listAll(ctx)
+	if err != nil {
+		return nil, err
 	}
-	var all []*Contents
 	var bytes int64
-	for _, t := range timelines {
-		c, err := a.Contents(ctx, t)
-		if err != nil {
-			return nil, err
-		}
+	for _, c := range all {
 		r.backdate(c)
-		all, bytes = append(all, c), bytes+c.Bytes
+		c.keepUntil = r.keepUntil
+		bytes += c.Bytes
 	}
 	r.forget(all)
 	var plans []*Pruning

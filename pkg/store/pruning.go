@@ -21,6 +21,9 @@ type PruningPlan struct {
 	Timelines []*Pruning
 	// Damage is why some timelines can't be read. The others are pruned all the same.
 	Damage error
+	// Beyond are the archive's rules that keep more than the given ones, and Rules are all of the archive's.
+	Beyond []RuleName
+	Rules  Rules
 }
 
 // newPlan returns the plan for a result of [Pruner.Plan]. Any error other than damaged timelines stops pruning.
@@ -39,6 +42,11 @@ func (p PruningPlan) Deletes() bool {
 // RepeatedPruner prunes one archive. It remembers what it has checked and reported, so use the same one for each run. The zero
 // value is ready to use.
 type RepeatedPruner struct {
+	// Decided means that a person has chosen the rules, and confirms the plan. They then count where the archive's are not known.
+	Decided bool
+	// Drop are the archive's rules that such a person has dropped.
+	Drop []RuleName
+
 	store    Pruner
 	reported map[finding]bool
 }
@@ -49,10 +57,30 @@ type finding struct {
 	text     string
 }
 
-// Plan returns what the rules delete, and deletes nothing. It returns a [SignedError] if the archive is signed and
-// was opened without trusted writers, because anyone's backup would count.
+// Plan returns what the given rules and the archive's own both delete, and deletes nothing. It returns a [HeldError] if the
+// archive's record allows no pruning. It returns a [SignedError] if the archive is signed and was opened without trusted writers,
+// because anyone's backup would count.
 func (p *RepeatedPruner) Plan(ctx context.Context, a *Archive, rules Keep, now time.Time) (PruningPlan, error) {
-	return newPlan(p.store.Plan(ctx, a, rules, now))
+	policy, err := a.Policy(ctx)
+	if err != nil {
+		return PruningPlan{}, err
+	}
+	timelines, err := a.Timelines(ctx)
+	if err != nil && !OnlyDamaged(err) {
+		return PruningPlan{}, err
+	}
+	own := RulesOf(rules, false)
+	if p.Decided {
+		policy = policy.Decided(Settings{Rules: own, DropRules: p.Drop})
+	}
+	keep, beyond, err := a.retention(policy, own, timelines)
+	if err != nil {
+		return PruningPlan{Beyond: beyond, Rules: policy.Rules}, err
+	}
+	p.store.keepUntil = policy.KeepUntil
+	plan, err := newPlan(p.store.Plan(ctx, a, keep, now))
+	plan.Beyond, plan.Rules = beyond, policy.Rules
+	return plan, err
 }
 
 // Apply deletes what a plan says, and calls done after each timeline. It first reads the full backup that replaces the
@@ -77,25 +105,38 @@ func (p *RepeatedPruner) pruneOnce(ctx context.Context, a *Archive, rules Keep, 
 	if err != nil {
 		return err
 	}
-	return errors.Join(plan.Damage, p.Apply(ctx, a, plan, func(t *Pruning) {
+	if more := except(plan.Beyond, []RuleName{MaxSize}); len(more) > 0 {
+		note := plan.Rules.NoteOnBeyond(more)
+		if p.isNew("", note) {
+			report(&Pruning{Note: note})
+		}
+	}
+	err = errors.Join(plan.Damage, p.Apply(ctx, a, plan, func(t *Pruning) {
 		if p.keepNews(t) {
 			report(t)
 		}
 	}))
+	if err == nil && slices.Contains(plan.Beyond, MaxSize) { // the store may fill up
+		return &HeldError{Hold: SizeLimit, Drop: []RuleName{MaxSize}}
+	}
+	return err
 }
 
 // keepNews removes from t what was reported before, and returns whether anything is left to report.
 func (p *RepeatedPruner) keepNews(t *Pruning) bool {
-	if p.reported == nil {
-		p.reported = map[finding]bool{}
-	}
-	known := func(text string) bool {
-		f := finding{t.Timeline, text}
-		before := p.reported[f]
-		p.reported[f] = true
-		return before
-	}
+	known := func(text string) bool { return !p.isNew(t.Timeline, text) }
 	t.Ignored = slices.DeleteFunc(t.Ignored, func(i Ignored) bool { return known(i.Name) })
 	t.Warnings = slices.DeleteFunc(t.Warnings, func(w warning.Warning) bool { return known(w.String()) })
 	return !t.Empty() || len(t.Ignored)+len(t.Warnings) > 0
+}
+
+// isNew reports whether a text is reported for the first time.
+func (p *RepeatedPruner) isNew(timeline TimelineID, text string) bool {
+	if p.reported == nil {
+		p.reported = map[finding]bool{}
+	}
+	f := finding{timeline, text}
+	before := p.reported[f]
+	p.reported[f] = true
+	return !before
 }

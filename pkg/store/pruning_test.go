@@ -129,7 +129,7 @@ func TestKeepNews(t *testing.T) {
 func TestOnlyApplyDeletes(t *testing.T) {
 	a := open(t, t.TempDir(), Keys{})
 	timeline := addTimeline(t, a, 0, a, a, a)
-	var p RepeatedPruner
+	p := RepeatedPruner{Decided: true}
 	plan, err := p.Plan(t.Context(), a, keepOne, pruningLater)
 	if err != nil || !plan.Deletes() {
 		t.Fatalf("%+v, %v", plan, err)
@@ -145,7 +145,7 @@ func TestPruneBesideADamagedTimeline(t *testing.T) {
 	a := open(t, t.TempDir(), Keys{})
 	timeline := addTimeline(t, a, 0, a, a, a)
 	addDamagedTimeline(t, a)
-	if err := new(RepeatedPruner).Prune(t.Context(), a, keepOne, pruningLater, func(*Pruning) {}); !errors.Is(err, ErrDamaged) {
+	if err := (&RepeatedPruner{Decided: true}).Prune(t.Context(), a, keepOne, pruningLater, func(*Pruning) {}); !errors.Is(err, ErrDamaged) {
 		t.Errorf("%v, want %v", err, ErrDamaged)
 	}
 	wantBases(t, a, timeline, 2, 3) // the archive's last day always stays
@@ -162,7 +162,7 @@ func TestPruneChecksWhatStays(t *testing.T) {
 	if err = errors.Join(err, os.WriteFile(bases[2], make([]byte, len(data)), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if err := new(RepeatedPruner).Prune(t.Context(), a, keepOne, pruningLater, func(*Pruning) {}); !errors.Is(err, ErrDamaged) {
+	if err := (&RepeatedPruner{Decided: true}).Prune(t.Context(), a, keepOne, pruningLater, func(*Pruning) {}); !errors.Is(err, ErrDamaged) {
 		t.Errorf("%v, want %v", err, ErrDamaged)
 	}
 	wantBases(t, a, timeline, 1, 2, 3)
@@ -176,7 +176,7 @@ func TestPruneNeedsTheWriterOfASignedArchive(t *testing.T) {
 	dir := t.TempDir()
 	writer, anybody := open(t, dir, Keys{Signer: key}), open(t, dir, Keys{})
 	timeline := addTimeline(t, writer, 0, writer, writer, anybody)
-	err = new(RepeatedPruner).Prune(t.Context(), anybody, keepOne, pruningLater, nil)
+	err = (&RepeatedPruner{Decided: true}).Prune(t.Context(), anybody, keepOne, pruningLater, nil)
 	if _, signed := errors.AsType[*SignedError](err); !signed {
 		t.Errorf("%v, want a SignedError", err)
 	}

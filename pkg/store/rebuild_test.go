@@ -31,7 +31,9 @@ func TestTimelineWithoutDocument(t *testing.T) {
 			if !OnlyDamaged(err) || Unlisted(list, err) != nil || len(list) != 1 || list[0].Identity.Cluster != line.Identity.Cluster {
 				t.Fatalf("%+v, %v; want the timeline with its cluster, and its damage", list, err)
 			}
-			if c := contentsOf(t, s.archive, list[0]); len(c.Bases) != 3 || len(c.Damaged) != 1 || !strings.Contains(c.Damaged[0].Error(), timelineObject) {
+			c := contentsOf(t, s.archive, list[0])
+			unread := map[bool][]error{true: c.Cold, false: c.Damaged}[damage == "cold"]
+			if len(c.Bases) != 3 || len(c.Damaged)+len(c.Cold) != 1 || !strings.Contains(fmt.Sprint(unread), timelineObject) {
 				t.Errorf("%d bases, damaged: %v", len(c.Bases), c.Damaged)
 			}
 			for _, want := range []bool{true, false} {

@@ -22,7 +22,12 @@ type record struct {
 	object   string
 }
 
-func (r record) folder() string { return editionsFolder + strings.TrimSuffix(r.object, ".json") + "/" }
+func (r record) folder() string {
+	if r.timeline == recordsFolder { // the record of the whole archive has only editions
+		return r.object + "/"
+	}
+	return editionsFolder + strings.TrimSuffix(r.object, ".json") + "/"
+}
 
 func (r record) edition(n int64) string { return fmt.Sprintf("%s%010d.json", r.folder(), n) }
 
@@ -83,9 +88,9 @@ func (r record) removeAll(ctx context.Context) error {
 	return r.archive.remove(ctx, r.timeline, r.object)
 }
 
-// untilFirst calls write again while another program is faster.
+// untilFirst calls write again while another program is faster. Each control plane node may run one.
 func untilFirst(write func() error) (err error) {
-	for range 3 {
+	for range 10 {
 		if err = write(); !errors.Is(err, ErrExists) {
 			break
 		}

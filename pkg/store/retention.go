@@ -62,7 +62,7 @@ type Pruning struct {
 	Whole bool `json:"whole,omitempty"`
 	// Warnings are about damage that doesn't change what is deleted.
 	Warnings []warning.Warning `json:"warnings,omitempty"`
-	// Note is that of [Keep.NoteOnLast], if full backups are deleted.
+	// Note is that of [Keep.NoteOnLast], if full backups are deleted. Without a Timeline, it is about the archive's own rules.
 	Note string `json:"note,omitempty"`
 
 	replacement *replacement // nil if no base or segment is deleted
@@ -233,6 +233,19 @@ func (r *retention) choose() {
 	if r.MaxSize > 0 {
 		r.shrink()
 	}
+	for i, b := range r.bases {
+		if l := r.owners[i]; !r.kept[i] && l.contents.predatesRecord(b.Time) {
+			r.kept[i], l.plan.Ignored = true, append(l.plan.Ignored, Ignored{b.name("base"), BeforeRecord})
+		}
+	}
+}
+
+// BeforeRecord is why the backups up to [Policy.KeepUntil] are left alone.
+const BeforeRecord = "stored before the archive recorded its rules and keys; if verify --identity opens the newest backups, " +
+	"and these rules are right for the old ones, add --drop-rule keep-all"
+
+func (c *Contents) predatesRecord(t time.Time) bool {
+	return !c.keepUntil.IsZero() && !t.After(c.keepUntil)
 }
 
 // recent reports whether a base may be so young that it always stays.

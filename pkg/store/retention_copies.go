@@ -23,7 +23,7 @@ func separateCopies(lines []*line, now time.Time) {
 			continue
 		}
 		together, alone := overlap(all, copies, t.Identity.Cluster)
-		if together < time.Hour && alone > spared {
+		if short := together < time.Hour && alone > spared; short && isSuccessor(all, copies, t.Identity.Cluster) {
 			continue
 		}
 		if l.isCopy = true; end.Sub(l.counted.end(now)) < spared {

@@ -75,13 +75,18 @@ func (r *retention) fillOld(l *line) {
 	}
 	most := sort.Search(len(c.Segments), func(i int) bool { return c.Segments[i].First > p.Window })
 	p.Segments, p.Names = slices.Grow(p.Segments, most), slices.Grow(p.Names, most)
+	stays := func(t time.Time) bool { return len(p.Kept) > 0 && l.contents.predatesRecord(t) }
 	for _, s := range c.Segments {
-		if s.Last <= p.Window {
+		switch {
+		case s.Last > p.Window:
+		case !stays(s.Time):
 			p.addSegment(s)
+		case len(p.Ignored) == 0: // one name is enough
+			p.Ignored = append(p.Ignored, Ignored{"the changes from " + s.object() + " on", BeforeRecord})
 		}
 	}
 	for _, m := range c.Idle {
-		if m.Revision < p.Window {
+		if m.Revision < p.Window && !stays(m.Time) {
 			p.Idle = append(p.Idle, m)
 			p.Names = append(p.Names, m.name("idle"))
 		}
@@ -111,6 +116,9 @@ func (r *retention) fillAll(l *line) {
 	ordered := slices.IsSortedFunc(r.lines, func(a, b *line) int { return a.contents.Timeline.Opened.Compare(b.contents.Timeline.Opened) })
 	if ordered || !slices.ContainsFunc(r.lines, func(other *line) bool { return other.plan.Timeline == l.contents.Timeline.Parent }) {
 		p.Whole, p.Names = true, append(p.Names, timelineObject)
+		for _, end := range l.contents.successors {
+			p.Data = append(p.Data, successorObject(end))
+		}
 	}
 }
 

@@ -111,8 +111,12 @@ func TestRetentionOverTimelines(t *testing.T) {
 		{"but not before its time", [][]int{{0, 1, 2, 3, 4, 5, 6}, {3, 4}}, beside, Keep{Within: 4 * day}, 7, "5+5 2+2"},
 		{"a successor after a short overlap", [][]int{{0, 1, 2}, {2, 3, 4, 5, 6}}, func(all []*Contents) {
 			beside(all)
-			all[1].Timeline.Opened = at(2*minutesPerDay + 50)
+			all[1].Timeline.Opened, all[1].successors = at(2*minutesPerDay+50), []time.Time{at(3 * minutesPerDay)}
 		}, Keep{Last: 3}, 7, "gone 3+3"},
+		{"a copy that has only outlived its original", [][]int{{0, 1, 2}, {2, 3, 4, 5, 6}}, func(all []*Contents) {
+			beside(all)
+			all[1].Timeline.Opened = at(2*minutesPerDay + 50)
+		}, Keep{Last: 3}, 7, "3+3 3+3"},
 
 		{"another cluster's doesn't count", three, func(all []*Contents) {
 			all[2].Timeline.Identity.Cluster = "bad"

@@ -11,6 +11,9 @@ import (
 var (
 	// ErrDamaged means that an object is not what its writer stored.
 	ErrDamaged = hint.New("archive is damaged", hint.DamagedArchive)
+	// ErrCold means that an object is in cold storage. It can't be used now, so it is an ErrDamaged to whoever looks for another way
+	// to the data. It is never reported as damage.
+	ErrCold error = coldError{}
 	// ErrExists means that an object with this name already exists.
 	ErrExists = hint.New("object exists",
 		hint.Plain.Say("another backup writes to this archive: stop one of the two, or give this one its own name: %s",
@@ -42,6 +45,16 @@ var (
 			rerun.Set("--trusted-writer", rerun.Key)).
 			And("%s", hint.OrReadUnprotected))
 )
+
+type coldError struct{}
+
+func (coldError) Error() string        { return "it is in cold storage" }
+func (coldError) Is(target error) bool { return target == ErrDamaged }
+
+// Hint implements [hint.Error].
+func (coldError) Hint() hint.Hint {
+	return hint.Cause.Say("bring it back from cold storage with the store's own tools, and run this again: %s", rerun.Same())
+}
 
 func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrDamaged}, args...)...)

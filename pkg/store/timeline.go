@@ -58,6 +58,12 @@ type Identity struct {
 	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
+// Same reports whether two identities can be those of one cluster. If a namespace is encrypted, its fingerprint stands for the UID.
+func (id Identity) Same(other Identity) bool {
+	encrypted := (id.KubeSystemUID == "" || other.KubeSystemUID == "") && id.Fingerprint != ""
+	return SameCluster(id.Segment(), other.Segment()) == nil || encrypted && id.Fingerprint == other.Fingerprint
+}
+
 // completeIdentity takes from the bases what the timeline's document lacks: etcd may have been empty when it was opened.
 func (c *Contents) completeIdentity() {
 	id := &c.Timeline.Identity
@@ -95,7 +101,7 @@ func (a *Archive) getDocument(ctx context.Context, timeline TimelineID, object s
 	}
 	defer func() { err = joinClose(err, r, object) }()
 	limit := maxInfo
-	if object == prunedObject || strings.HasPrefix(object, editionsFolder) {
+	if object == prunedObject || strings.HasPrefix(object, editionsFolder) || strings.HasPrefix(object, inventoryFolder) {
 		limit = maxPruned
 	}
 	if d, err = readDocument(r, v, limit); err != nil {

@@ -21,6 +21,9 @@ type Verified struct {
 	Faults int              `json:"faults,omitempty"`
 }
 
+// hasFaults reports whether there was a verification, and it has found faults.
+func (v *Verified) hasFaults() bool { return v != nil && v.Faults > 0 }
+
 // verifiedEdition is a later edition of verified.json.
 type verifiedEdition struct {
 	Verified
@@ -63,11 +66,15 @@ func (a *Archive) LastVerified(ctx context.Context, t TimelineID) (*Verified, er
 	if errors.Is(err, ErrNotFound) {
 		return nil, nil
 	}
-	if err != nil {
+	cold := errors.Is(err, ErrCold)
+	if err != nil && !cold {
 		return &v, err
 	}
-	later, _, err := newestEdition[verifiedEdition](ctx, record{a, t, verifiedObject})
-	if later.Follows == first.SHA256 {
+	later, editions, err := newestEdition[verifiedEdition](ctx, record{a, t, verifiedObject})
+	if cold && len(editions) == 0 && err == nil {
+		return &v, ErrCold
+	}
+	if cold || later.Follows == first.SHA256 {
 		v = later.Verified
 	}
 	return &v, err

@@ -511,7 +511,8 @@ func TestEveryByteFlipped(t *testing.T) {
 	}
 	flips, found := 0, 0
 	for _, path := range files(t, a.location) {
-		if strings.Contains(path, ".kidx") { // no restore reads an index; TestDamagedIndexHidesNothing flips its bytes
+		// No restore needs an index or the archive's records. TestDamagedIndexHidesNothing and store.TestDamagedRecordsAreFound flip their bytes.
+		if strings.Contains(path, ".kidx") || strings.Contains(filepath.ToSlash(path), "/main/records/") {
 			continue
 		}
 		whole, err := os.ReadFile(path)

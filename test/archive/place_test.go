@@ -30,7 +30,7 @@ func startKubernetes(t *testing.T) *etcdtest.Cluster {
 	return cluster
 }
 
-// A restored copy and its original each stay in their own timeline, and the copy doesn't prune.
+// A restored copy and its original each stay in their own timeline, and the copy neither prunes nor changes the record.
 func TestCopyBesideItsOriginal(t *testing.T) {
 	t.Parallel()
 	a, original, restored := newArchived(t, t.TempDir()), startKubernetes(t), startKubernetes(t)
@@ -39,6 +39,10 @@ func TestCopyBesideItsOriginal(t *testing.T) {
 		now, bases := make(chan struct{}), make(chan backup.Notice, 2)
 		f := a.follow(cluster.Clients(), func(o *backup.ArchiveOptions) {
 			see := o.OnNotice
+			o.Settings = store.Settings{Rules: store.RulesOf(store.Keep{Monthly: 12}, false)}
+			if cluster == restored {
+				o.Settings = store.Settings{Rules: store.RulesOf(store.Keep{Last: 1}, false), DropRules: []store.RuleName{store.KeepMonthly}}
+			}
 			o.BaseNow, o.OnNotice = now, func(n backup.Notice) {
 				if see(n); n.Base != nil {
 					bases <- n
@@ -75,8 +79,12 @@ func TestCopyBesideItsOriginal(t *testing.T) {
 	first.reached(truth{}.puts(t, original.Clients()[0], 1))
 	first.stop()
 	second.stop()
-	if _, list := a.timelines(); len(list) != 2 || store.Current(list) != list[0] {
+	archive, list := a.timelines()
+	if len(list) != 2 || store.Current(list) != list[0] {
 		t.Errorf("%d timelines, and %s is the newest", len(list), store.Current(list).Timeline.ID)
+	}
+	if p, err := archive.Policy(t.Context()); err != nil || p.Rules.Keep != (store.Keep{Monthly: 12}) {
+		t.Errorf("the copy has changed the record: %+v, %v", p, err)
 	}
 }
 

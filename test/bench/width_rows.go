@@ -60,7 +60,7 @@ var tasks = []task{
 	{name: "copy --recipient", sources: archives, line: "copy LOCATION NEW-ARCHIVE IDENTITY RECIPIENT", shows: "4 full backups"},
 	{name: "index", sources: archives, line: "index FROM", shows: "index"},
 	{name: "index --repair", sources: archives, line: "index FROM --repair", shows: "index"},
-	{name: "prune --dry-run", sources: archives, line: "prune LOCATION --keep-last 1 --dry-run", shows: "plan: delete"},
+	{name: "prune --dry-run", sources: archives, line: "prune LOCATION --keep-last 1 --drop-rule keep-all --dry-run", shows: "plan: delete"},
 	{name: "tail", sources: archives, line: "tail FROM --since BEFORE --deletes -n " + lostNamespace, shows: lostNamespace},
 	{name: "top", sources: everywhere, line: "top ONLY-FROM", shows: "widgets"},
 	{name: "history", sources: everywhere, line: "history ETCD FROM configmap/routes -n " + watchedNamespace, shows: "settings"},

@@ -117,11 +117,16 @@ var exampleRuns = map[string]exampleRun{
 		says: "plan: restore ", then: "test ! -e restored"},
 	"kubectl etcd restore --archive archive --identity archive-key.txt --at 15m --out-dir restored": {
 		then: "test -f restored/node1/member/snap/db"},
-	"kubectl etcd verify --archive archive --identity archive-key.txt --deep":       {fresh: true, says: "is complete"},
-	"kubectl etcd verify --archive archive":                                         {fresh: true},
-	"kubectl etcd backups --archive archive -o wide":                                {fresh: true},
-	"kubectl etcd index --archive archive --identity archive-key.txt":               {says: "is indexed"},
-	"kubectl etcd prune --archive archive --keep-within 48h --keep-daily 14 --yes":  {says: "nothing to prune"},
+	"kubectl etcd verify --archive archive --identity archive-key.txt --deep":      {fresh: true, says: "is complete"},
+	"kubectl etcd verify --archive archive":                                        {fresh: true},
+	"kubectl etcd backups --archive archive -o wide":                               {fresh: true},
+	"kubectl etcd index --archive archive --identity archive-key.txt":              {says: "is indexed"},
+	"kubectl etcd prune --archive archive --keep-within 48h --keep-daily 14 --yes": {says: "nothing to prune"},
+	"kubectl etcd prune --archive archive --accept-loss":                           {says: "nothing is known to be lost"},
+	"kubectl etcd prune --archive archive --accept-loss --yes": {
+		first: "rm archive/*/main/*/base-*", says: "the loss is accepted"},
+	"kubectl etcd prune --archive archive --successor TIMELINE":                                                 {exit: 1, refuses: "has no timeline"},
+	"kubectl etcd prune --archive archive --keep-within 48h --keep-daily 7 --drop-rule keep-daily,keep-monthly": {says: "nothing to prune"},
 	"kubectl etcd defrag --dry-run":                                                 {says: "3 members"},
 	"kubectl etcd defrag --auto --yes --archive archive":                            {env: certificatesInEnv, says: "nothing needs to be defragmented"},
 	"kubectl etcd defrag --dry-run --min-free 1GiB --min-fragmentation 30% -o json": {says: `"kind": "Defragmentation"`},
@@ -223,7 +228,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd agent install --identity new-key.txt --recipient age1…":          {first: newKey, exit: 2},
 	"kubectl etcd verify --identity new-key.txt --identity archive-key.txt --deep": {first: newKey, exit: 2},
 
-	"kubectl etcd copy archive second --keep-within 7d --keep-monthly 12": {says: "is up to date", then: "ls second/*/main/*/*.kseg.age"},
+	"kubectl etcd copy archive second --keep-within 7d --keep-monthly 12": {fresh: true, says: "is up to date", then: "ls second/*/main/*/*.kseg.age"},
 	"kubectl etcd copy archive rekeyed --identity archive-key.txt --identity new-key.txt --recipient age1…": {
 		first: newKey, says: "is up to date", then: "ls rekeyed/*/main/*/*.kseg.age"},
 

@@ -138,6 +138,11 @@ app.kubernetes.io/component: backup
     {{- end }}
   {{- end }}
 {{- end }}
+{{- range $i, $key := $v.droppedRecipients }}
+  {{- if not (regexMatch "^(age1[a-z0-9]{16,}|ssh-(ed25519|rsa)[ :].+)$" (trim $key)) }}
+    {{- fail (printf "droppedRecipients[%d] is not one public key: use the key itself, or its start as the agents print it" $i) }}
+  {{- end }}
+{{- end }}
 {{- if ne (include "agent.nodeFiles" .) "true" }}
 {{- else if $v.noEncryption }}
   {{- fail "nodeFiles are stored only encrypted, because they have the CA keys: use recipients instead of noEncryption, or set nodeFiles.enabled=false" }}

@@ -28,6 +28,16 @@
 {{- end }}
 {{- with $keep.maxSize }}{{ $args = concat $args (list "--max-size" .) }}{{ end }}
 {{- if $keep.all }}{{ $args = append $args "--keep-all" }}{{ end }}
+{{- $dropped := $v.droppedRules | default list }}
+{{- range $rule := list "last" "within" "hourly" "daily" "weekly" "monthly" "all" }}
+  {{- if and (not (kindIs "invalid" (index $keep $rule))) (not (index $keep $rule)) }}{{ $dropped = append $dropped (print "keep-" $rule) }}{{ end }}
+{{- end }}
+{{- with $dropped }}{{ $args = concat $args (list "--drop-rule" (uniq . | join ",")) }}{{ end }}
+{{- range $v.droppedRecipients }}
+  {{- $key := trim . }}
+  {{- $args = concat $args (list "--drop-recipient" (hasPrefix "age1" $key | ternary (trunc 20 $key) $key)) }}
+{{- end }}
+{{- if $v.admitKeys }}{{ $args = concat $args (list "--overrule" "archive-keys") }}{{ end }}
 {{- with $nodeFiles }}{{ $args = append $args (print "--store-node-files=" .) }}{{ end }}
 {{- range ($v.nodeFiles | default dict).recipients }}{{ $args = concat $args (list "--node-files-recipient" (trim .)) }}{{ end }}
 {{- if $nodePaths }}{{ $args = concat $args (list "--node-files-root" "/node") }}{{ end }}

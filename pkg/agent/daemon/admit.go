@@ -9,11 +9,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// shutsOut reports whether an error means that the archive is not for this agent.
-func shutsOut(err error) bool {
-	return errors.Is(err, store.ErrOtherCluster) || errors.Is(err, store.ErrNotEncrypting) || errors.Is(err, store.ErrNotSigning)
-}
-
 // admit returns store.ErrOtherCluster if the archive is another cluster's. The agent must then not even put a note
 // there: a cluster that is rebuilt at the same addresses has the same cluster ID, and its notes would hold off the real
 // writer. Nor may an agent look ready that would weaken the archive. Other errors are left to look.
@@ -21,7 +16,7 @@ func (a *Agent) admit(ctx context.Context) error {
 	a.mu.Lock()
 	ended := a.ended // the backup clears it
 	a.mu.Unlock()
-	if a.admitted && !shutsOut(ended) {
+	if a.admitted && !store.RefusesWriter(ended) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(a.ticks(storeLimit), a.options.Timeout))
@@ -33,7 +28,10 @@ func (a *Agent) admit(ctx context.Context) error {
 	if errors.Is(err, store.ErrNotSigning) {
 		return fmt.Errorf("%w; install the agents again with --sign, or give the chart a signKeySecret", err)
 	}
-	if shutsOut(err) {
+	if errors.As(err, new(*store.KeysError)) {
+		return fmt.Errorf("%w; install the agents again with the archive's keys, or with --drop-recipient (Helm: droppedRecipients)", err)
+	}
+	if store.RefusesWriter(err) {
 		return err
 	}
 	return nil

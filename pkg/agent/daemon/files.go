@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -30,6 +31,13 @@ func (a *Agent) ownsArchive(ctx context.Context) error {
 	options.Sources = here.sources
 	if err := backup.CheckCluster(ctx, options); err != nil {
 		return err
+	}
+	policy, err := options.Archive.Policy(ctx)
+	if err != nil {
+		return err
+	}
+	if lacking := policy.LackingNodeKeys(options.Settings); len(lacking) > 0 {
+		return fmt.Errorf("in this archive they have a key of their own, %s, which is not among --node-files-recipient", store.JoinKeyIDs(lacking))
 	}
 	timelines, err := options.Archive.Timelines(ctx)
 	if err != nil && !store.OnlyDamaged(err) {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent/daemon"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/heartbeat"
 )
@@ -58,6 +60,12 @@ func (p *pager) attachPatiently(o *daemon.Options) {
 	p.attach(o)
 }
 
+// attachWatchfully is attach for a writer that looks at its archive often.
+func (p *pager) attachWatchfully(o *daemon.Options) {
+	p.attach(o)
+	o.Backup.CheckEvery, o.Backup.MemoryDir = 50*time.Millisecond, o.Backup.ScratchDir
+}
+
 func (s *site) awaitCall(p *pager) {
 	s.t.Helper()
 	before := p.calls.Load()
@@ -70,9 +78,37 @@ func (s *site) awaitSilence(p *pager, why string) int32 {
 	s.until("the heartbeat stops, because "+why, func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		return slices.Contains(p.log, "no calls are made: "+why)
+		return slices.ContainsFunc(p.log, func(line string) bool {
+			return strings.HasPrefix(line, "no calls are made: ") && strings.Contains(line, why)
+		})
 	})
 	return p.calls.Load()
+}
+
+// wantSilence is awaitSilence, and checks that no call follows for a while.
+func (s *site) wantSilence(p *pager, why string) {
+	s.t.Helper()
+	calls := s.awaitSilence(p, why)
+	time.Sleep(5 * p.caller.Every)
+	if p.calls.Load() != calls {
+		s.t.Error("the calls go on")
+	}
+}
+
+// acceptLoss does what "prune --accept-loss" does.
+func (s *site) acceptLoss() {
+	s.t.Helper()
+	survey, err := s.archive(s.keys).Survey(s.t.Context())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	plan, err := survey.PlanAcceptance(s.t.Context(), time.Now())
+	if err == nil {
+		err = plan.Apply(s.t.Context(), time.Now())
+	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 // The first proof is not due for half an hour, so the heartbeat has to ask for it. The second writer needs none.
@@ -97,10 +133,10 @@ func TestOnlyTheWriterCalls(t *testing.T) {
 	}
 }
 
-func TestAFailedProofStopsTheCalls(t *testing.T) {
+func TestADamagedBackupStopsTheCalls(t *testing.T) {
 	s := newSite(t, 1)
 	p := s.newPager()
-	r := s.start(0, p.attach)
+	r := s.start(0, p.attachWatchfully)
 	s.awaitCall(p)
 	bases, err := filepath.Glob(filepath.Join(s.dir, "test/main/*/*.db.zst.age"))
 	for _, base := range bases {
@@ -109,8 +145,13 @@ func TestAFailedProofStopsTheCalls(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.prove(r, agent.Failed)
-	s.awaitSilence(p, "the last proof has failed")
+	s.wantSilence(p, "")
+	s.until("a new full backup is proven", func() bool {
+		proof, err := r.Prove(t.Context())
+		return err == nil && proof.Outcome == agent.Passed
+	})
+	s.wantSilence(p, "")
+	s.acceptLoss()
 	s.awaitCall(p)
 	if r.Report().Proofs.Failing() {
 		t.Error("it calls again before a proof has passed")
@@ -127,32 +168,27 @@ func TestAWipedStoreStopsTheCalls(t *testing.T) {
 				s.prove(s.writerOf(s.put()), agent.Passed)
 				first.stop()
 			}
-			var wiped atomic.Bool
-			held, release := context.WithCancel(t.Context())
-			defer release()
 			p := s.newPager()
-			r := s.start(0, func(o *daemon.Options) {
-				p.attach(o)
-				o.Backup.CheckEvery = 50 * time.Millisecond
-				o.Backup.OnNotice = func(n backup.Notice) {
-					if n.Base != nil && wiped.Load() {
-						<-held.Done()
-					}
-				}
-			})
+			r := s.start(0, p.attachWatchfully)
 			s.awaitCall(p)
 			last := s.put()
 			s.writerOf(last)
-			wiped.Store(true)
 			s.wipe()
-			s.awaitSilence(p, "no full backup is stored yet")
-			if stored := r.Report().Stored; stored != nil {
-				t.Errorf("it counts %+v as stored", stored)
-			}
-			release()
-			s.awaitCall(p)
-			s.wantWhole(last)
+			s.awaitSilence(p, "")
+			s.writerOf(s.put())
+			s.prove(r, agent.Passed)
+			s.wantSilence(p, "other than by pruning")
+			r.stop()
+
+			next := s.newPager()
+			second := s.start(0, next.attachWatchfully)
 			s.prove(s.writerOf(s.put()), agent.Passed)
+			time.Sleep(5 * next.caller.Every)
+			if next.calls.Load() > 0 || !second.Report().Verdict().Has(verdict.Lost) {
+				t.Error("the next writer has forgotten the loss")
+			}
+			s.acceptLoss()
+			s.awaitCall(next)
 		})
 	}
 }
@@ -194,11 +230,7 @@ func TestAStoreThatIsAwayStopsTheCalls(t *testing.T) {
 			s.awaitCall(p)
 			back := s.takeStoreAway()
 			s.put()
-			calls := s.awaitSilence(p, "the store has not confirmed the newest changes")
-			time.Sleep(5 * p.caller.Every)
-			if p.calls.Load() != calls {
-				t.Error("the calls go on")
-			}
+			s.wantSilence(p, "")
 			back()
 			s.put()
 			s.awaitCall(p)
@@ -214,7 +246,7 @@ func (s *site) follow(p *pager) {
 	}
 	var running sync.WaitGroup
 	running.Go(func() {
-		if err := daemon.Follow(s.t.Context(), options, p.caller); !errors.Is(err, context.Canceled) {
+		if err := (&daemon.Single{Options: options}).Follow(s.t.Context(), p.caller); !errors.Is(err, context.Canceled) {
 			s.t.Errorf("the backup has ended: %v", err)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
@@ -19,9 +20,9 @@ type progress struct {
 	// at until.
 	stored   segment.Revision
 	until    time.Time
-	ahead    []sample  // of revisions above stored, the oldest first
-	gap      time.Time // when the timeline was opened, if changes are missing before it
-	wiped    time.Time // when the last base was found deleted
+	ahead    []sample       // of revisions above stored, the oldest first
+	gap      time.Time      // when the timeline was opened, if changes are missing before it
+	review   *backup.Review // the last one
 	lastBase time.Time
 	waiting  int
 	disagree bool
@@ -75,7 +76,7 @@ func (p *progress) see(n backup.Notice, now time.Time) {
 		}
 	case n.Start != nil:
 		*p = progress{
-			starts: p.starts + 1, timeline: n.Start.Timeline, disagree: p.disagree, gap: p.gap, wiped: p.wiped,
+			starts: p.starts + 1, timeline: n.Start.Timeline, disagree: p.disagree, gap: p.gap, review: p.review,
 			stored: n.Start.Revision, until: asOf(n.Start.Until, now), lastBase: asOf(n.Start.LastBase, now),
 		}
 	case n.Base != nil:
@@ -83,7 +84,9 @@ func (p *progress) see(n backup.Notice, now time.Time) {
 		p.stored = max(p.stored, p.uploaded, n.Base.Info.Last)
 		p.confirm(n.Base.Info.Last, asOf(n.Base.Mark.Time, now))
 	case n.BaseGone:
-		p.stored, p.base, p.lastBase, p.wiped = 0, nil, time.Time{}, now
+		p.stored, p.base, p.lastBase = 0, nil, time.Time{}
+	case n.Review != nil:
+		p.review = n.Review
 	case n.Segment != nil:
 		p.uploaded, p.waiting, p.failed = n.Segment.Summary.Last, n.Segment.Waiting, trouble{}
 		if !slices.Contains(p.writers, n.Segment.Writer) {
@@ -146,6 +149,29 @@ func (p *progress) age(now time.Time) time.Duration {
 		return now.Sub(p.ahead[0].at)
 	}
 	return now.Sub(p.until)
+}
+
+// report adds what a writer knows to its report. An agent that no longer writes knows only what it has stored.
+func (p *progress) report(r *agent.Report, now time.Time) {
+	if p.stored > 0 {
+		r.Stored = &agent.Stored{Revision: int64(p.stored), Age: p.age(now)}
+	}
+	if !p.lastBase.IsZero() {
+		r.Base = &agent.Base{Timeline: string(p.timeline), Age: now.Sub(p.lastBase)}
+		if p.base != nil {
+			r.Base.Writer = uint32(p.base.Mark.Writer)
+		}
+	}
+	if !r.Writes {
+		return
+	}
+	r.Waiting, r.Disagree, r.OtherWriter = p.waiting, p.disagree, p.other
+	if !p.gap.IsZero() {
+		r.GapAge = new(now.Sub(p.gap))
+	}
+	if p.review != nil {
+		r.Listing, r.IsCopy = &p.review.Listing, p.review.IsCopy
+	}
 }
 
 // stuck reports whether the writer has failed for so long that another agent should try.

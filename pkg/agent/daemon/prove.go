@@ -42,14 +42,16 @@ func WithOwnKey(keys store.Keys) (store.Keys, error) {
 		if err != nil {
 			return keys, fmt.Errorf("make a key: %w", err)
 		}
-		keys.Recipients, keys.Identities = append(keys.Recipients, identity.Recipient()), []age.Identity{identity}
+		keys.Temporary = identity.Recipient()
+		keys.Recipients, keys.Identities = append(keys.Recipients, keys.Temporary), []age.Identity{identity}
 		return keys, nil
 	}
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return keys, fmt.Errorf("make a key: %w", err)
 	}
-	keys.Recipients, keys.Identities = append(keys.Recipients, identity.Recipient()), []age.Identity{identity}
+	keys.Temporary = identity.Recipient()
+	keys.Recipients, keys.Identities = append(keys.Recipients, keys.Temporary), []age.Identity{identity}
 	return keys, nil
 }
 

@@ -19,7 +19,7 @@ func (a *Agent) Report() agent.Report {
 	now, o, p := time.Now(), a.options, a.progress
 	r := agent.Report{
 		Pod: o.Pod, Node: o.Node, Version: o.Version, Archive: o.Location, Name: o.Backup.Archive.ID().String(),
-		Flush: o.Backup.Flush, Every: o.Backup.Every,
+		Flush: o.Backup.Flush, Every: o.Backup.Every, ProveEvery: o.ProveEvery,
 		Writes: a.turn != nil, Writer: a.other, Proofs: a.proofs.aged(now),
 	}
 	r.Proofs.Off = o.ProveEvery == 0
@@ -32,30 +32,18 @@ func (a *Agent) Report() agent.Report {
 	}
 	r.Ready = problem == nil && a.joined
 	if r.Writes {
-		r.Since, r.Waiting, r.Disagree, r.OtherWriter = now.Sub(a.turn.began), p.waiting, p.disagree, p.other
+		r.Since = now.Sub(a.turn.began)
 		r.Ready = r.Ready && !p.stuck(a.ticks(stuckAfter), now)
 		problem = cmp.Or(problem, p.problem())
-		if o.Heartbeat != nil {
-			r.Heartbeat = o.Heartbeat.State(a.whySilent(now))
-		}
 		if a.unpruned != nil {
 			r.NotPruned = a.unpruned.Error()
-		}
-		if !p.gap.IsZero() {
-			r.GapAge = new(now.Sub(p.gap))
 		}
 	}
 	if problem != nil {
 		r.Problem, r.OtherCluster = problem.Error(), errors.Is(problem, store.ErrOtherCluster)
 	}
-	if p.stored > 0 {
-		r.Stored = &agent.Stored{Revision: int64(p.stored), Age: p.age(now)}
-	}
-	if !p.lastBase.IsZero() {
-		r.Base = &agent.Base{Timeline: string(p.timeline), Age: now.Sub(p.lastBase)}
-		if p.base != nil {
-			r.Base.Writer = uint32(p.base.Mark.Writer)
-		}
+	if p.report(&r, now); r.Writes && o.Heartbeat != nil {
+		r.Heartbeat = o.Heartbeat.State(whySilent(r))
 	}
 	return r
 }

@@ -48,6 +48,12 @@ func (a *Agent) startWriting(ctx context.Context) {
 		if n.Progress == nil {
 			a.update(func() { a.see(t, n) })
 		}
+		if n.Base != nil && a.options.Files != nil { // after a wipe, they are needed as soon as the archive has a base again
+			select {
+			case a.options.Files.Wake <- struct{}{}:
+			default:
+			}
+		}
 		if n.Base != nil {
 			debug.FreeOSMemory() // until the next base it needs little
 		}
@@ -57,6 +63,7 @@ func (a *Agent) startWriting(ctx context.Context) {
 		a.turn, a.other = t, ""
 		p := a.progress // what it has stored in an earlier turn is still there
 		a.progress = progress{starts: p.starts + 1, timeline: p.timeline, stored: p.stored, until: p.until, lastBase: p.lastBase, disagree: p.disagree}
+		a.progress.review = p.review
 		if a.proofs.Failing() { // the last writer may not have got to it
 			t.askForBase()
 		}

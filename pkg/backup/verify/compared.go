@@ -9,7 +9,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-// Compared says how much a [Verdict] is worth: what was read, and which checks were made. It doesn't say how they ended.
+// Compared says how much a verdict is worth: what was read, and which checks were made. It doesn't say how they ended.
 type Compared struct {
 	FullBackups int   `json:"fullBackups"` // 1 for a snapshot
 	Segments    int   `json:"segments"`

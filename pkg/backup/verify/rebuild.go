@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
@@ -105,20 +106,18 @@ func (c *Rebuild) fit(ctx context.Context, data past.Source, candidates []rebuil
 	return nil
 }
 
-// verdict says whether files are damaged or don't fit. It is ok for an archive without files, or of a kind of cluster that
-// no files can rebuild: nothing is wrong with such a backup.
-func (c *Rebuild) verdict() Verdict {
-	switch {
-	case c == nil:
-		return OK
-	case c.Stored != nil && len(c.Stored.Damaged) > 0:
-		return Damaged
-	case c.Unread != nil:
-		return Failed
-	case c.State == RebuildImpossible && (c.Given || !c.NoFilesWouldFit()):
-		return NoRebuild
+// reading says whether files are damaged or don't fit. It finds nothing in an archive without files, or of a kind of cluster that
+// no files can rebuild: nothing is wrong with such a backup. c may be nil.
+func (c *Rebuild) reading() (r verdict.Reading) {
+	if c == nil {
+		return r
 	}
-	return OK
+	r.Damaged = c.Stored != nil && len(c.Stored.Damaged) > 0
+	r.NoRebuild = c.State == RebuildImpossible && (c.Given || !c.NoFilesWouldFit())
+	if c.Unread != nil {
+		r.Failure = "the newest data can't be read"
+	}
+	return r
 }
 
 // NoFilesWouldFit reports whether a rebuild is impossible for this kind of cluster, whatever the files.

@@ -3,6 +3,7 @@ package verify
 import (
 	"context"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -17,9 +18,9 @@ type SnapshotResult struct {
 	Warnings []warning.Warning `json:"warnings,omitempty"`
 	Rebuild  *Rebuild          `json:"rebuild"`
 	// SHA256 is the digest of the unpacked and decrypted snapshot. A data directory has none.
-	SHA256   string   `json:"sha256,omitempty"`
-	Compared Compared `json:"-"`
-	Verdict  Verdict  `json:"-"` // Damaged if its member may have lost data
+	SHA256   string       `json:"sha256,omitempty"`
+	Compared Compared     `json:"-"`
+	Verdict  verdict.Code `json:"-"` // Damaged if its member may have lost data
 }
 
 // Snapshot judges a snapshot that was read from path, and compares the node files with it.
@@ -41,10 +42,9 @@ func Snapshot(ctx context.Context, path string, read *source.Restorable, o Optio
 	if check.Keep == "" && !check.Given {
 		check.Keep = restore.RosterOriginOf(ctx, r, size).Keep()
 	}
-	v.Verdict, v.SHA256 = check.verdict(), read.ID
+	found := check.reading()
+	found.Damaged = found.Damaged || len(file.Damage()) > 0
+	v.Verdict, v.SHA256 = verdict.Judge(verdict.Facts{Reading: &found}).Code, read.ID
 	v.Compared = Compared{FullBackups: 1, Bytes: size, Checksums: read.Salvaged == nil, Contents: true, NodeFiles: check.isCompared()}
-	if len(file.Damage()) > 0 {
-		v.Verdict = Damaged
-	}
 	return v, nil
 }

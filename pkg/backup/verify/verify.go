@@ -1,5 +1,5 @@
 // Package verify checks that a backup can be restored, and whether it can rebuild a control plane whose machines are gone.
-// [Archive] and [Snapshot] read a backup, and return what they have found with a [Verdict].
+// [Archive] and [Snapshot] read a backup, and return what they have found as facts for [verdict.Judge].
 package verify
 
 import (
@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
@@ -17,18 +18,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
-)
-
-// Verdict is the worst that was found in a backup. It may also be a [store.Timeliness].
-type Verdict string
-
-// The verdicts on a backup's contents.
-const (
-	OK                  = Verdict(store.BackupOnTime)
-	NoRebuild   Verdict = "noRebuild"
-	Damaged     Verdict = "damaged"
-	NotVerified Verdict = "notVerified" // the private keys don't open everything
-	Failed      Verdict = "failed"      // something could not be checked
 )
 
 // Options say how much is checked.
@@ -51,14 +40,17 @@ type SealedError struct{ Timeline store.TimelineID }
 func (e SealedError) Error() string { return fmt.Sprintf("timeline %s is encrypted", e.Timeline) }
 
 // Timeline is the result for one timeline.
-type Timeline struct{ *source.Verification }
+type Timeline struct {
+	*source.Verification
+	Record *store.Verified // what was noted in the archive; nil if nothing was
+}
 
 // Result is what was found in an archive.
 type Result struct {
 	Timelines []Timeline
 	HasBase   bool
 	Rebuild   *Rebuild // nil without a base, and for an etcd for events
-	Verdict   Verdict
+	Reading   verdict.Reading
 }
 
 // Archive reads the timelines of an archive that was opened with spec, and notes in each of them that it was verified.
@@ -81,15 +73,13 @@ func Archive(ctx context.Context, a *source.Opened, spec source.Spec, timelines 
 		r.Rebuild.Fit.Caveats = append(r.Rebuild.Fit.Caveats,
 			"the archive is damaged, or a key for it is missing; the files fit the newest data that could be read, which may not be restorable")
 	}
-	switch {
-	case slices.ContainsFunc(r.Timelines, Timeline.IsDamaged) || r.Rebuild.verdict() == Damaged:
-		r.Verdict = Damaged
-	case hasFaults:
-		r.Verdict = NotVerified
-	case !r.HasBase:
-		r.Verdict = Failed
-	default:
-		r.Verdict = r.Rebuild.verdict()
+	r.Reading = r.Rebuild.reading()
+	for _, t := range r.Timelines {
+		r.Reading.Damaged, r.Reading.LacksKey = r.Reading.Damaged || t.IsDamaged(), r.Reading.LacksKey || t.LacksKey()
+		r.Reading.Cold += t.Cold
+	}
+	if r.Reading.Restored = o.Deep; !r.HasBase {
+		r.Reading.Failure = "there is no full backup to check"
 	}
 	return r, nil
 }
@@ -115,12 +105,13 @@ func (o Options) readTimeline(ctx context.Context, a *store.Archive, c *store.Co
 			"%s in timeline %s can't be restored: it is being written, was interrupted, or has lost its .info; see what can be restored: %s",
 			name, id, command.New(command.Archive, "backups")))
 	}
-	t := Timeline{v}
+	t := Timeline{Verification: v}
 	if v.Bases == 0 && len(v.Faults) == 0 || t.LacksKey() {
 		return t, nil // a record would make it look verified, or damaged
 	}
 	last, _ := c.Latest()
 	note := store.Verified{At: o.Now().UTC(), Opened: v.Opened, Deep: t.IsCompared(), Last: last, Faults: len(v.Faults)}
+	t.Record = &note
 	if err := a.NoteVerified(ctx, id, note); err != nil {
 		o.Warn(warning.Note(warning.Detour, "the result could not be recorded in the archive; nothing to do: %v", err))
 	}

@@ -55,7 +55,6 @@ type agentOptions struct {
 	proveEvery                            time.Duration
 	force                                 bool
 	files                                 agentFiles
-	dropped                               []string // recipients
 	keys                                  keyChange
 	flags                                 *pflag.FlagSet
 
@@ -82,7 +81,7 @@ func newAgentOptions(s *cli.Session) agentOptions {
 func (o *agentOptions) addAgentFlags(flags *pflag.FlagSet) {
 	o.flags = flags
 	o.addAgentName(flags)
-	flags.StringArrayVar(&o.dropped, "drop-recipient", nil, "stop encrypting for this public `KEY`, or file of keys; it still opens the earlier backups")
+	o.AddKeysCheck(flags)
 	flags.StringVar(&o.envFrom, "env-from", "", "`SECRET` with the object store's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	flags.StringVar(&o.serviceAccount, "service-account", "", "`NAME` of a service account whose workload identity may use the object store")
 	flags.StringVar(&o.signFrom, "sign-key-from", "", "`SECRET` with your own key to sign backups with, in its field sign-key")
@@ -141,6 +140,7 @@ func (o *agentOptions) completeAgent() error {
 	if err := o.CompleteSchedule(); err != nil {
 		return err
 	}
+	o.dropEndedRules()
 	if err := o.files.check(); err != nil {
 		return err
 	}
@@ -269,7 +269,7 @@ func (o *agentOptions) args(c discover.Cluster, name, etcdName, uid string) []st
 	if o.Metrics != "" {
 		args = append(args, "--metrics", o.Metrics)
 	}
-	return slices.Concat(args, o.Keep.Args(), o.files.args())
+	return slices.Concat(args, o.Keep.Args(), o.recordArgs(), o.files.args())
 }
 
 // endpointsOf returns the URLs at which an agent's pod reaches etcd.

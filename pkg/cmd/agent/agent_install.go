@@ -45,6 +45,7 @@ API servers.
 Run it again to change settings, to upgrade, or after a node has joined.
 The backup has no gap meanwhile. Settings that you leave out stay as they are, and only -o wide shows them.
 Rules and keys add up: 0 ends a rule, as in --keep-daily 0, and --drop-recipient removes a key.
+The archive records both, so they also outlast agent uninstall.
 If the archive changes and you name recipients, only those are used.
 
 LOCATION is s3://BUCKET/PREFIX, https://HOST/BUCKET/PREFIX for another S3 server, gs://…, azblob://…,
@@ -211,7 +212,10 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 	if err := o.handOver(ctx, site, &r); err != nil {
 		return r, err
 	}
-	err = o.protect(ctx, site, id, &r)
+	if err := o.protect(ctx, site, id, &r); err != nil {
+		return r, err
+	}
+	err = o.checkRecord(ctx, &r)
 	return r, err
 }
 

@@ -16,21 +16,21 @@ func TestRulesAddUp(t *testing.T) {
 	const usual = "--keep-daily 14 --keep-within 48h"
 	for _, test := range []struct{ installed, flags, want, refusal string }{
 		{flags: "--keep-monthly 12", want: "--keep-daily 14 --keep-monthly 12 --keep-within 48h"},
-		{flags: "--keep-last 3 --keep-daily 0 --keep-within 0", want: "--keep-last 3"},
+		{flags: "--keep-last 3 --keep-daily 0 --keep-within 0", want: "--keep-last 3 --drop-rule keep-within,keep-daily"},
 		{flags: "--max-size 1GiB", want: "--max-size 1GiB"},
 		{installed: usual, flags: "--keep-monthly 12", want: "--keep-daily 14 --keep-monthly 12 --keep-within 48h"},
 		{installed: usual, flags: "--max-size 1GiB", want: usual + " --max-size 1GiB"},
-		{installed: usual + " --max-size 1GiB", flags: "--max-size 0 --keep-daily 0", want: "--keep-within 48h"},
+		{installed: usual + " --max-size 1GiB", flags: "--max-size 0 --keep-daily 0", want: "--keep-within 48h --drop-rule keep-daily,max-size"},
 		{installed: usual, flags: "--keep-daily 0 --keep-within 0", refusal: "no rule is left"},
 		{installed: usual, flags: "--keep-all", want: "--keep-all"},
 		{installed: "--keep-last 9", flags: "--keep-weekly 2", want: "--keep-last 9 --keep-weekly 2"},
 		{installed: "--keep-all", want: "--keep-all"},
 		{installed: "--keep-all", flags: "--keep-monthly 12", refusal: "keep all backups"},
 		{installed: "--keep-all", flags: "--max-size 1GiB", refusal: "keep all backups"},
-		{installed: "--keep-all", flags: "--keep-all=false", want: usual},
+		{installed: "--keep-all", flags: "--keep-all=false", want: usual + " --drop-rule keep-all"},
 		{installed: "--max-size 1GiB", want: "--max-size 1GiB"},
 		{installed: "--max-size 1GiB", flags: "--keep-last 1", refusal: "keep all backups"},
-		{installed: "--max-size 1GiB", flags: "--keep-last 1 --keep-all=false", want: "--keep-last 1 " + usual + " --max-size 1GiB"},
+		{installed: "--max-size 1GiB", flags: "--keep-last 1 --keep-all=false", want: "--keep-last 1 " + usual + " --max-size 1GiB --drop-rule keep-all"},
 	} {
 		var installed []string
 		if test.installed != "" {

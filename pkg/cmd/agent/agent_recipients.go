@@ -8,10 +8,10 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // keepRecipients adds the given keys to those of the installed agents. While the archive stays the same, a key goes only with
@@ -20,15 +20,14 @@ func (o *agentOptions) keepRecipients(installed corev1.PodSpec) error {
 	if _, err := store.ParseRecipients(o.Recipients); err != nil {
 		return cli.BadRecipient(err)
 	}
-	if _, err := store.ParseRecipients(o.dropped); err != nil {
+	ids, err := store.ParseKeyIDs(o.DropRecipients)
+	if err != nil {
 		return cli.Usage(err).Hint("pass the public key (age1…) that should open no new backup: %s", rerun.Set("--drop-recipient", rerun.Key))
 	}
-	had, dropped := agent.Flags(installed, "--recipient"), keysOf(o.dropped)
+	had := agent.Flags(installed, "--recipient")
+	dropped := keysWithIDs(slices.Concat(had, agent.Flags(installed, "--node-files-recipient"), keysOf(o.Recipients), keysOf(o.files.recipients)), ids)
 	o.files.dropped = dropped
 	o.keys.named = len(o.Recipients)+len(o.files.recipients) > 0
-	for _, key := range withoutKeys(dropped, slices.Concat(had, agent.Flags(installed, "--node-files-recipient"))) {
-		o.Warn(warning.Note(warning.State, "nothing to drop, because no installed agent encrypts for %s", key))
-	}
 	if len(o.Recipients) == 0 && !o.flags.Changed("no-encryption") {
 		o.NoEncryption = hasSwitch(installed, "--no-encryption")
 	}
@@ -52,6 +51,21 @@ func (o *agentOptions) keepRecipients(installed corev1.PodSpec) error {
 	}
 	o.keys.rekeyed = o.leavesArchive(installed) && len(withoutKeys(had, o.Recipients)) > 0
 	return nil
+}
+
+// keysWithIDs returns the public keys that have one of some IDs.
+func keysWithIDs(keys []string, ids []store.KeyID) []string {
+	return slices.DeleteFunc(keys, func(key string) bool {
+		own, err := store.ParseKeyIDs([]string{key})
+		return err != nil || !slices.Contains(ids, own[0])
+	})
+}
+
+// unnamedNodeKeys refuses agents that would store the CA keys for the archive's recipients, although they have a key of their own.
+func unnamedNodeKeys(lacking []store.KeyID) error {
+	return cli.Usagef("in this archive, the node files are encrypted for a key that was not given: %s", store.JoinKeyIDs(lacking)).Hints(
+		command.Textf("add the public key that begins with those characters: %s", rerun.Set("--node-files-recipient", rerun.Key)),
+		command.Textf("or, if that key is no longer in use: %s", rerun.Set("--drop-recipient", rerun.From(&lacking[0]))))
 }
 
 // otherArchive refuses a flag that would end an archive's protection.

@@ -3,6 +3,7 @@ package agent
 import (
 	"fmt"
 	"slices"
+	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -10,6 +11,7 @@ import (
 	backupcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -28,11 +30,12 @@ func (o *agentOptions) completeRules(installed corev1.PodSpec) error {
 			had[name] = value
 		}
 	}
+	o.dropLoweredRules(installed)
 	_, hadLimit := had["--max-size"]
 	hadAll, hadOnlyLimit := hasSwitch(installed, "--keep-all"), hadLimit && len(had) == 1
 	counts := o.Keep.Rules != store.Keep{MaxSize: o.Keep.Rules.MaxSize} // a size limit alone keeps all that fits
 	switch {
-	case o.flags.Changed("keep-all"):
+	case slices.Contains(o.Keep.Drop, store.KeepAll):
 	case hadAll && o.Keep.Rules.IsZero():
 		o.Keep.All = true
 		return nil
@@ -52,10 +55,41 @@ func (o *agentOptions) completeRules(installed corev1.PodSpec) error {
 	return o.dropZeroRules()
 }
 
+// dropEndedRules ends a rule in the archive's record too, if the user has set it to 0.
+func (o *agentOptions) dropEndedRules() {
+	given := store.Rules{Keep: o.Keep.Rules, All: o.Keep.All}
+	for _, name := range store.RuleNames() {
+		if o.flags.Changed(string(name)) && !given.Has(name) {
+			o.Keep.AddDrop(name)
+		}
+	}
+}
+
+// dropLoweredRules lets the archive's record follow, if the user lowers a rule of the installed agents or limits their size. Where
+// there are none, the archive's rules take --drop-rule.
+func (o *agentOptions) dropLoweredRules(installed corev1.PodSpec) {
+	if agent.Flag(installed, "--archive") == "" || !o.keepsArchive(installed) {
+		return
+	}
+	var was store.Keep
+	for name, count := range map[store.RuleName]*int{
+		store.KeepLast: &was.Last, store.KeepHourly: &was.Hourly, store.KeepDaily: &was.Daily, store.KeepWeekly: &was.Weekly, store.KeepMonthly: &was.Monthly,
+	} {
+		*count, _ = strconv.Atoi(agent.Flag(installed, "--"+string(name))) // 0 if it is not set
+	}
+	was.Within, _ = input.ParseDuration(agent.Flag(installed, "--keep-within"))
+	was.MaxSize, _ = input.ParseBytes(agent.Flag(installed, "--max-size"))
+	for _, name := range store.RulesOf(was, hasSwitch(installed, "--keep-all")).Beyond(store.Rules{Keep: o.Keep.Rules}) {
+		if o.flags.Changed(string(name)) {
+			o.Keep.AddDrop(name)
+		}
+	}
+}
+
 // addRules sets the rules that the user has not given. They don't count as given, so hints repeat only what was typed.
 func (o *agentOptions) addRules(rules map[string]string) error {
 	for name, value := range rules {
-		if flag := o.flags.Lookup(name[2:]); !flag.Changed {
+		if flag := o.flags.Lookup(name[2:]); !flag.Changed && !slices.Contains(o.Keep.Drop, store.RuleName(name[2:])) {
 			if err := flag.Value.Set(value); err != nil {
 				return fmt.Errorf("read the settings of the installed agent: %w", err)
 			}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent/daemon"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	backupcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
@@ -60,6 +61,7 @@ func newAgentRunCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&o.nodeFiles, "store-node-files", false, "store this node's keys and manifests")
 	c.Flags().StringArrayVar(&o.filesFor, "node-files-recipient", nil, "encrypt the node files for this public `KEY`, instead of --recipient")
 	c.Flags().StringVar(&o.filesRoot, "node-files-root", "/", "`FOLDER` below which the node's paths are mounted")
+	o.AddKeysCheck(c.Flags())
 	o.AddFlags(c.Flags())
 	c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName { // a new image may get the arguments of an old install
 		return pflag.NormalizedName(agent.FlagName(name))
@@ -85,6 +87,10 @@ func (o *agentRunOptions) complete([]string) (err error) {
 	if o.recipients = o.Writer.Recipients; len(o.filesFor) > 0 { // before the proof's key is added
 		if o.recipients, err = store.ParseRecipients(o.filesFor); err != nil {
 			return badFilesRecipient(err)
+		}
+		o.Record.NodeRecipients, err = store.KeyIDs(o.recipients)
+		if err != nil {
+			return err
 		}
 	}
 	if o.proveEvery > 0 {
@@ -118,6 +124,7 @@ func (o *agentRunOptions) run(ctx context.Context) (err error) {
 		host, _ := os.Hostname() // outside of a pod
 		options.Files = &agent.FileKeeper{
 			Node: cmp.Or(options.Node, strings.ToLower(host)), Root: o.filesRoot, Every: time.Minute, Patience: 10 * time.Minute,
+			Wake:   make(chan struct{}, 1),
 			Writer: nodefiles.Writer{Archive: archive.Archive, Recipients: o.recipients},
 			Log: func(text string, problem bool) {
 				options.Log(map[bool]daemon.Event{false: daemon.Files, true: daemon.Error}[problem], text)
@@ -125,6 +132,7 @@ func (o *agentRunOptions) run(ctx context.Context) (err error) {
 		}
 	}
 	a := daemon.New(options)
+	written.JudgeBy(func() verdict.Verdict { return a.Report().Verdict() })
 	stop, err := o.serve(a, archive.Archive.ID(), written, options.Log)
 	if err != nil {
 		return err

@@ -33,7 +33,7 @@ Once a day, the writer proves the backup: it reads the newest state back from th
 its hash with that of etcd's members. --prove does that now. It needs no key. The agents
 remember the last 31 proofs, and -o wide or -o json shows them all.
 
-The exit code is 0 if the backup is ok, 5 if its proof has failed, and 3 otherwise.`
+The exit code is 0 if the backup is ok, 5 if backups are damaged or lost, and 3 otherwise.`
 
 const statusHeader = "continuous backup"
 
@@ -98,7 +98,7 @@ func (o *agentStatusOptions) run(ctx context.Context) error {
 		return err
 	}
 	switch {
-	case slices.ContainsFunc(backups, func(b agent.Backup) bool { return b.State == agent.Damaged }):
+	case slices.ContainsFunc(backups, func(b agent.Backup) bool { return b.State == agent.Damaged || b.State == agent.Lost }):
 		return cli.ExitWith(cli.ExitDamaged)
 	case slices.ContainsFunc(backups, func(b agent.Backup) bool { return b.State != agent.Good }):
 		return cli.ExitWith(cli.ExitFindings)

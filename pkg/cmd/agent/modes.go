@@ -16,8 +16,8 @@ const (
 	findFlags = "all-etcd etcd timeout"
 
 	daemonFlags = "agent-port archive archive-etcd archive-name store-ca every flush keep-all metrics no-encryption store-node-files node-files-recipient " +
-		"heartbeat-url prove-every rate recipient spool-max " + backupcmd.RuleFlags
-	podFlags     = "drop-recipient env-from heartbeat-from node-files-folder service-account sign-key-from"
+		"heartbeat-url prove-every rate recipient spool-max drop-rule " + backupcmd.RuleFlags + " " + backupcmd.RecordFlags
+	podFlags     = "env-from heartbeat-from node-files-folder service-account sign-key-from"
 	cronJobFlags = "disk-speed min-fragmentation min-free min-quota-usage schedule settle"
 )
 

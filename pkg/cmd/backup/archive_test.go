@@ -69,12 +69,12 @@ func TestBackupsMarksACopy(t *testing.T) {
 		}
 		addTimeline(t, a, original, at.Add(ended))
 		addTimeline(t, a, fork, fork.Opened)
-		all, err := readContents(t.Context(), a, []store.Timeline{original, fork})
+		survey, err := a.Survey(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		list, err := readHistories(t.Context(), a, all)
-		if err != nil || list[0].Copy || list[1].Copy != isCopy {
+		list := historiesOf(survey)
+		if list[0].Copy || list[1].Copy != isCopy {
 			t.Errorf("the original ends after %s: %+v, %v", ended, list, err)
 		}
 	}
@@ -98,7 +98,7 @@ func TestKeepFlags(t *testing.T) {
 // --follow prunes by the same rules, and keeps recent backups.
 func TestKeepApply(t *testing.T) {
 	a, _ := twoHistories(t)
-	f := keepFlags{Rules: store.Keep{Last: 1}}
+	f := keepFlags{Rules: store.Keep{Last: 1}, pruner: store.RepeatedPruner{Decided: true}}
 	err := f.apply(context.Background(), a, time.Date(2026, 7, 30, 0, 0, 0, 0, time.UTC), func(*store.Pruning) { t.Error("the only base of a history goes") })
 	if err != nil {
 		t.Error(err)
@@ -126,7 +126,7 @@ func TestKeepApplyBesideDamage(t *testing.T) {
 	if err := errors.Join(os.WriteFile(newest[0], make([]byte, 14), 0o600), os.Mkdir(damaged, 0o700), os.WriteFile(filepath.Join(damaged, "timeline.json"), []byte("junk"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	f, pruned := keepFlags{Rules: store.Keep{Last: 1}}, []store.TimelineID(nil)
+	f, pruned := keepFlags{Rules: store.Keep{Last: 1}, pruner: store.RepeatedPruner{Decided: true}}, []store.TimelineID(nil)
 	err = f.apply(t.Context(), a, start.AddDate(0, 0, 9), func(p *store.Pruning) { pruned = append(pruned, p.Timeline) })
 	if !errors.Is(err, store.ErrDamaged) || !slices.Equal(pruned, ids[1:]) {
 		t.Errorf("pruned %v, %v, want %v, and %v", pruned, err, ids[1:], store.ErrDamaged)
@@ -168,7 +168,7 @@ func TestKeepApplyOfASigningWriter(t *testing.T) {
 	if err := writer.PutIdle(t.Context(), timeline.ID, store.Mark{Revision: 4, Time: start.AddDate(0, 0, 4), Writer: 1}); err != nil {
 		t.Fatal(err)
 	}
-	f, told, now := keepFlags{Rules: store.Keep{Last: 1}}, 0, start.AddDate(0, 0, 9)
+	f, told, now := keepFlags{Rules: store.Keep{Last: 1}, pruner: store.RepeatedPruner{Decided: true}}, 0, start.AddDate(0, 0, 9)
 	var usage *cli.UsageError
 	if err := f.apply(t.Context(), anybody, now, nil); !errors.As(err, &usage) {
 		t.Errorf("by a writer without a key: %v, want a usage error", err)

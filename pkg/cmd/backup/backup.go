@@ -62,15 +62,12 @@ Without a client certificate at a terminal, the command offers to use a node's. 
 --relay (the key stays on the node) or --helper (the key is read into memory).
 
 An archive (--archive) holds compressed and encrypted full backups. With --follow it also gets every
-change in between, so that you can restore to any revision. Archives are encrypted with the public key
-given in --recipient. The machine that takes backups never needs the private key. Changes that the
-store doesn't take wait in --scratch-dir, also for the next writer.
+change in between, so that you can restore to any revision. The writer needs only the public key.
+If the archive is damaged or has lost backups, a new one is still stored, but the exit code is 1.
 
 The --keep rules and --max-size delete old backups once the new one is verified. Without an archive,
 they delete only the snapshots in this folder that backup has named for the same cluster, with a rule.
-
-While a snapshot is read, etcd can't reuse freed space. So the backup stops when the database
-grows to --abort-at-quota of its quota.
+An archive keeps its earlier rules and keys, until --drop-rule or --drop-recipient ends them.
 
 A backup has only etcd's data. To rebuild lost machines, you also need a node's keys and
 manifests. The agent stores them, and -o wide shows how to save them.`
@@ -109,6 +106,7 @@ func NewBackupCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&o.overwrite, "overwrite", false, "replace an existing file, once the new one is complete")
 	o.AddArchiveFlags(c.Flags())
 	c.Flags().StringVar(&o.SignKey, "sign-key", "", "sign backups with this private key `FILE`, made by keygen --signing (or "+cli.SignKeyEnv+")")
+	o.AddKeysCheck(c.Flags())
 	cli.AddYesToAccess(c.Flags())
 	o.AddFlags(c.Flags())
 	declareBackup(s, c)
@@ -129,6 +127,7 @@ func (o *Options) AddArchiveFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.Metrics, "metrics", "", "with --follow: serve Prometheus metrics on this `ADDRESS`, such as 127.0.0.1:9979")
 	flags.StringVar(&o.Heartbeat.flag, cli.HeartbeatFlag, "", "call this `URL` while backups succeed; off for none (or "+cli.HeartbeatEnv+")")
 	o.Keep.add(flags)
+	o.recordFlags.add(flags)
 	flags.StringVar(&o.uid, "cluster-uid", "", "refuse an etcd unless its namespace kube-system has this `UID`")
 	flags.StringVar(&o.archiveEtcd, "archive-etcd", "", "`NAME` of the etcd in the archive (default main, events, …)")
 	flags.Lookup("archive-etcd").Hidden = true // the agents' pods have it; people use --etcd

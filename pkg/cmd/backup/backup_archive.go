@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,9 +43,11 @@ type archiving struct {
 	uid         string
 	archiveEtcd string
 	Keep        keepFlags
+	recordFlags
 
 	SpoolBytes, RateBytes int64
 	Writer                store.Keys
+	Record                store.Settings // zero for tail, which has no rules
 }
 
 // toArchive reports whether the backup goes into an archive.
@@ -82,6 +85,9 @@ func (o *Options) completeArchive() (err error) {
 			"run this, or use --keep-all to delete nothing: %s", rerun.Set("--keep-within", rerun.Retention).Set("--keep-daily", rerun.Number))
 	}
 	o.Writer, err = o.WriterKeys(o.ArchiveFlags, o.AskPassphrase)
+	if err == nil {
+		o.Record, err = o.Settings(o.Writer)
+	}
 	return err
 }
 
@@ -134,8 +140,11 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 	o.Stepf("choosing a member for the snapshot")
 	defer o.EndStep()
 	progress := o.snapshotProgress("storing and checking the backup")
+	var review backup.Review
 	options.OnNotice = func(n backup.Notice) {
 		switch {
+		case n.Review != nil:
+			review = *n.Review
 		case n.Progress != nil:
 			progress(*n.Progress)
 		case n.Inherited != nil:
@@ -155,11 +164,31 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 	}
 	o.EndStep()
 	warnings, err := o.finishPruning(deleted)
-	notice.Warnings = append(notice.Warnings, warnings...)
+	notice.Warnings = slices.Concat(notice.Warnings, warnings, o.warnOfArchive(review))
 	result := savedBase{BaseNotice: notice, Pruned: deleted, Lacks: o.filesNotIn(ctx, c, options.Archive, notice.Info.Member), plain: !o.Writer.Encrypts()}
 	object := render.Object{Kind: "ArchiveBase", Name: notice.Mark.Revision.String(), Value: result}
 	err = errors.Join(o.Print(object, func(s *render.Screen) { viewBase(s, options.Archive.Location(), result) }), err)
 	return o.callAfter(ctx, notice.Doubtful, err)
+}
+
+// warnOfArchive returns the findings about the archive as warnings of a backup. It prints them too, because a job's standard output
+// is often discarded. A doubtful backup has its own warning.
+func (o *Options) warnOfArchive(review backup.Review) (warnings []warning.Warning) {
+	review.Listing.Doubtful = false
+	for _, f := range review.Verdict().Findings {
+		text := command.Textf("%s", f.Text)
+		if len(warnings) == 0 && !f.Fix.IsZero() {
+			text = command.Textf("%s; %s", f.Text, f.Fix)
+		}
+		if f.Minor {
+			o.Warn(warning.Advisory(warning.State, "%s", text))
+			warnings = append(warnings, warning.Advisory(warning.State, "%s", f.Text))
+			continue
+		}
+		o.Warn(warning.Shortfall("%s", text))
+		warnings = append(warnings, warning.Shortfall("the backup is stored, but its archive is not in order (%s)", cli.VerdictWord(f.Code)))
+	}
+	return warnings
 }
 
 // savedBase is the result of one backup into an archive.
@@ -190,11 +219,21 @@ func (o *Options) CreateArchive(ctx context.Context, etcdName string, k *connect
 		_ = folder.Remember() // the backup reports a folder that it can't write to
 	}
 	return backup.ArchiveOptions{
-		Archive: archive, KubeSystemUID: uid, Every: o.Every, Flush: o.Flush,
-		ScratchDir: dir, SpoolMax: o.SpoolBytes, Rate: o.RateBytes,
+		Archive: archive, Settings: o.Record, KubeSystemUID: uid, Every: o.Every, Flush: o.Flush,
+		ScratchDir: dir, MemoryDir: o.memoryDir(dir), SpoolMax: o.SpoolBytes, Rate: o.RateBytes,
 		Snapshot: backup.Options{AbortAtQuota: o.QuotaShare, Timeout: o.Timeout},
 		Now:      o.Now, Random: rand.Uint32,
 	}, bucket, nil
+}
+
+// memoryDir returns the folder for the copy of the archive's inventory. In an agent's pod, only the folder of the waiting changes is
+// on the node, and outlasts the pod.
+func (o *Options) memoryDir(scratch string) string {
+	onNode := filepath.Join(scratch, backup.WaitingDir)
+	if _, err := os.Stat(onNode); o.InPod && err == nil {
+		return onNode
+	}
+	return scratch
 }
 
 // checkArchive checks what can be checked without a write to the archive. It returns the results of ArchiveIdentity, and the

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent/daemon"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -59,7 +60,9 @@ func (o *Options) followInto(ctx context.Context, c *connect.Cluster, options ba
 	var note sync.WaitGroup // the backup must not wait for it
 	looking, stop := context.WithCancel(ctx)
 	note.Go(func() { o.filesNotIn(looking, c, options.Archive, o.from).log(log, o.Now()) })
-	err = daemon.Follow(ctx, o.Observed(options, log, watch), caller)
+	single := &daemon.Single{Options: o.Observed(options, log, watch)}
+	watch.JudgeBy(single.Verdict)
+	err = single.Follow(ctx, caller)
 	stop()
 	note.Wait()
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
@@ -95,6 +98,9 @@ func (o *Options) Observed(options backup.ArchiveOptions, log *FollowLog, watch 
 		if n.Base != nil {
 			keepAll.Store(n.KeepAll)
 		}
+		if n.Review != nil {
+			log.reviewed(n.Time, *n.Review, o.HintFlags)
+		}
 		watch.see(n)
 		log.see(n)
 	}
@@ -117,6 +123,25 @@ type FollowLog struct {
 
 	terminal *cli.Session // if not nil, a person watches, and gets a brief form
 	mu       sync.Mutex   // for the output
+	found    string       // the last finding about the archive
+}
+
+// reviewed logs the worst finding about the archive, whenever that is another one.
+func (l *FollowLog) reviewed(at time.Time, review backup.Review, flags command.Flags) {
+	var worst verdict.Finding
+	if v := review.Verdict(); v.Fails() {
+		worst = v.Findings[0]
+	}
+	switch {
+	case worst.Text == l.found:
+	case worst.Text == "":
+		l.Line(at, "archive", "it is in order again", nil)
+	case worst.Fix.IsZero():
+		l.warn(at, warning.Advisory(warning.Endless, "the archive is not in order: %s", worst.Text))
+	default:
+		l.warn(at, warning.Advisory(warning.Endless, "the archive is not in order: %s; %s", worst.Text, worst.Fix).With(flags))
+	}
+	l.found = worst.Text
 }
 
 func (l *FollowLog) see(n backup.Notice) {
@@ -179,6 +204,9 @@ func (l *FollowLog) capture(n backup.Notice) {
 }
 
 func (l *FollowLog) pruned(p *store.Pruning) {
+	if p.Timeline == "" {
+		l.Line(time.Now(), "archive", p.Note, nil)
+	}
 	for _, line := range p.LeftAlone() {
 		l.warn(time.Now(), warning.Advisory(warning.State, "not pruned and not counted: %s", line))
 	}

@@ -43,7 +43,8 @@ func (o *Options) rehearse(ctx context.Context, c *connect.Cluster, sources []et
 		return cli.BadArchiveName(err)
 	}
 	warn := func(n backup.Notice) { o.Warn(n.Warning) }
-	if err := backup.CheckCluster(ctx, backup.ArchiveOptions{Archive: archive, Sources: sources, KubeSystemUID: uid, Now: o.Now, OnNotice: warn}); err != nil {
+	options := backup.ArchiveOptions{Archive: archive, Settings: o.Record, Sources: sources, KubeSystemUID: uid, Now: o.Now, OnNotice: warn}
+	if err := backup.CheckCluster(ctx, options); err != nil {
 		return explainBackup(ctx, c, err)
 	}
 	return nil

@@ -10,17 +10,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 const backupsExample = `  # Which times can be restored from the agent's archive?
@@ -34,6 +32,7 @@ store their nodes' files, it says so. -o wide lists each full backup, with the r
 
 It also lists a folder of snapshot files. ` + lateHelp + `
 
+It compares names, sizes and records, and doesn't read the backups as verify does.
 No private key is needed, because file names and metadata are not encrypted.
 
 ` + cli.FindsArchive + `
@@ -94,13 +93,9 @@ type history struct {
 	Uncommitted  []string        `json:"uncommitted,omitempty"`
 	Unrecognized []string        `json:"strange,omitempty"`
 	NodeFiles    []nodeRow       `json:"nodeFiles,omitempty"` // the archive's, so the same for each timeline
+	Record       store.Policy    `json:"record,omitzero"`     // the archive's too
 
 	live bool // the backup goes on in this timeline
-}
-
-// isDamaged reports whether the listing shows damage, or the last verification did.
-func (h history) isDamaged() bool {
-	return len(h.Damaged) > 0 || h.Verified != nil && h.Verified.Faults > 0
 }
 
 // gap is a range of revisions that can't be restored.
@@ -140,35 +135,27 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, a.Close()) }()
-	timelines, damage, err := a.List(ctx, "")
+	survey, err := a.Survey(ctx)
 	if err != nil {
 		return err
 	}
-	all, err := readContents(ctx, a.Archive, timelines)
+	o.FindVersions(ctx, survey)
+	in, err := verdict.Inspect(ctx, a.Archive, survey)
 	if err != nil {
 		return err
-	}
-	live, pace, err := collect.Pace(ctx, a.Archive, all)
-	if err != nil {
-		return err
-	}
-	list, err := readHistories(ctx, a.Archive, all)
-	if err != nil {
-		return err
-	}
-	whole := o.outcomeIn(a.Archive, pace, o.now())
-	if damage != nil || slices.ContainsFunc(list, history.isDamaged) {
-		whole.Verdict = verify.Damaged
 	}
 	nodes, err := readNodes(ctx, a.Archive)
 	if err != nil {
-		o.Warn(warning.Shortfall("it is not known whether the archive has node files: %v", err))
-		if whole.Verdict == verify.OK {
-			whole.Verdict = verify.Failed
-		}
+		in.Unread = "the node files can't be listed: " + err.Error()
 	}
+	whole := judge(verdict.Facts{Freshness: o.freshnessIn(a.Archive, in.Pace, o.now()), Listing: &in.Listing})
+	list, live, damage := historiesOf(survey), in.Live, survey.Unlisted
 	for i := range list {
+		list[i].Record = survey.Policy
 		list[i].NodeFiles, list[i].outcome, list[i].live = nodes, whole, live != nil && live.Timeline.ID == list[i].ID
+	}
+	if len(list) == 0 && whole.Verdict == verdict.Lost {
+		return lostError(whole.Findings[0])
 	}
 	if len(list) == 0 && damage == nil {
 		empty := fmt.Errorf("archive %s is empty: %w", command.Quote(a.Location()), store.ErrNotFound)
@@ -181,21 +168,14 @@ func (o *backupsOptions) run(ctx context.Context) (err error) {
 		return command.WithHint(empty, "take a first backup: %s", hint.TakeBase)
 	}
 	result := cli.ListOf("ArchiveTimeline", list, func(h history) string { return string(h.ID) })
-	shown := listing{location: a.Location(), timelines: list, nodes: nodes, whole: whole, flags: o.HintFlags, ofAgent: spec.Archive.Found()}
+	shown := listing{location: a.Location(), timelines: list, nodes: nodes, whole: whole, flags: o.HintFlags, ofAgent: spec.Archive.Found(), cold: in.Cold}
 	err = o.Print(result, shown.view)
 	return cmp.Or(errors.Join(err, damage), exitFor(whole.Verdict))
 }
 
-// readContents lists each of the timelines.
-func readContents(ctx context.Context, a *store.Archive, timelines []store.Timeline) (all []*store.Contents, err error) {
-	all = make([]*store.Contents, len(timelines))
-	for i, t := range timelines {
-		all[i], err = a.Contents(ctx, t)
-		if err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
+// lostError is the verdict on an archive that has lost everything, and so has no listing.
+func lostError(lost verdict.Finding) error {
+	return command.WithHints(fmt.Errorf("%w: %s", store.ErrDamaged, lost.Text), lost.Fix)
 }
 
 // readable reports whether key files can be read without a passphrase.
@@ -204,22 +184,24 @@ func readable(files []string) bool {
 	return err == nil
 }
 
-func readHistories(ctx context.Context, a *store.Archive, all []*store.Contents) (list []history, err error) {
-	copies := store.Copies(all)
-	for _, c := range all {
-		t := c.Timeline
-		h, err := readHistory(ctx, a, t, c)
-		if err != nil {
-			return nil, err
+func historiesOf(survey *store.Survey) (list []history) {
+	copies := store.Copies(survey.Timelines)
+	for _, c := range survey.Timelines {
+		h := historyOf(c)
+		h.Copy, h.Verified = copies[h.ID], survey.Verified[h.ID]
+		for _, err := range survey.Damage[h.ID] {
+			h.Damaged = append(h.Damaged, err.Error())
 		}
-		h.Copy = copies[t.ID]
 		list = append(list, h)
 	}
-	return list, nil
+	return list
 }
 
-func readHistory(ctx context.Context, a *store.Archive, t store.Timeline, c *store.Contents) (h history, err error) {
-	h = history{Timeline: t, Spans: c.Spans(), Segments: len(c.Segments), Bytes: c.Bytes, Uncommitted: c.Uncommitted, Unrecognized: c.Unrecognized, Bases: []baseRow{}}
+func historyOf(c *store.Contents) history {
+	h := history{
+		Timeline: c.Timeline, Spans: c.Spans(), Segments: len(c.Segments), Bytes: c.Bytes,
+		Uncommitted: c.Uncommitted, Unrecognized: c.Unrecognized, Bases: []baseRow{},
+	}
 	h.Gaps = gapsOf(h.Spans, c.Pruned)
 	last, at := c.Latest()
 	h.Last, h.LastTime = int64(last), at
@@ -228,17 +210,7 @@ func readHistory(ctx context.Context, a *store.Archive, t store.Timeline, c *sto
 			int64(b.Info.Last), int64(b.Info.Floor), b.Time, b.Info.Keys, b.Info.Size, b.Info.StoredSize, b.Info.Member, b.Info.ServerVersion, b.Sealed,
 		})
 	}
-	for _, err := range c.Damaged {
-		h.Damaged = append(h.Damaged, err.Error())
-	}
-	if trace, ok := c.Beyond(); ok && trace.Lost && len(h.Damaged) == 0 {
-		h.Damaged = append(h.Damaged, fmt.Sprintf("%s, but changes before it are missing", trace))
-	}
-	h.Verified, err = a.LastVerified(ctx, t.ID)
-	if errors.Is(err, store.ErrDamaged) {
-		h.Damaged, h.Verified, err = append(h.Damaged, err.Error()), nil, nil
-	}
-	return h, err
+	return h
 }
 
 func gapsOf(spans []store.Span, pruned []store.Hole) (gaps []gap) {

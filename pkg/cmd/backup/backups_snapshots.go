@@ -104,7 +104,7 @@ func (o *backupsOptions) printSnapshots(set source.NativeSet, way []string) erro
 		if readOwn := slices.Concat([]string{"top", set.Snapshots[0].Name}, way); !whole.Freshness.isFinding() {
 			s.Next("Next", "a name works wherever a snapshot file does: "+command.New(command.Nothing, readOwn...).String())
 		}
-		viewFreshness(s, whole, o.HintFlags, false)
+		whole.view(s, o.HintFlags, false)
 	})
 	return cmp.Or(err, exitFor(whole.Verdict))
 }
@@ -140,7 +140,7 @@ func (o *backupsOptions) printFiles(folder *source.SnapshotsError) error {
 		cli.ViewBeside(s, folder.Beside)
 		s.Gap()
 		s.Next("Next", "they were not verified; check the newest: "+folder.Verify().String())
-		viewFreshness(s, whole, o.HintFlags, false)
+		whole.view(s, o.HintFlags, false)
 	})
 	return cmp.Or(err, exitFor(whole.Verdict))
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
@@ -26,6 +26,7 @@ type listing struct {
 	whole     outcome
 	flags     command.Flags
 	ofAgent   bool
+	cold      int // counts the documents in cold storage
 }
 
 func (l listing) view(s *render.Screen) {
@@ -35,6 +36,9 @@ func (l listing) view(s *render.Screen) {
 			viewHistory(s, h)
 		}
 		viewNodes(s, l.nodes)
+		if len(l.timelines) > 0 {
+			viewRecord(s, l.timelines[0].Record)
+		}
 		s.Gap()
 	}
 	all := stretchesOf(l.timelines)
@@ -45,6 +49,9 @@ func (l listing) view(s *render.Screen) {
 	}
 	if len(l.nodes) > 0 && !s.Wide {
 		s.Fact("node files", "keys and manifests of "+s.Count(int64(len(l.nodes)), "node"))
+	}
+	if l.cold > 0 {
+		s.Fact("cold", s.Count(int64(l.cold), "object")+" in cold storage, left out of this list")
 	}
 	newest := l.newest()
 	if newest.Last > 0 {
@@ -121,6 +128,10 @@ func (l listing) viewTimelines(s *render.Screen) {
 	for _, at := range lastRows(s, forks, "fork") {
 		s.Finding(render.Dim, "fork", "the cluster was restored or replaced before "+s.When(at))
 	}
+	explained := l.whole.Verdict == verdict.Lost && !s.Wide
+	if inResult := len(damage) == 1 && l.whole.Verdict == verdict.Damaged; explained || inResult {
+		return
+	}
 	for _, text := range lastRows(s, damage, "fault") {
 		s.Finding(render.Bad, "fault", text)
 	}
@@ -128,29 +139,43 @@ func (l listing) viewTimelines(s *render.Screen) {
 
 // viewResult shows the latest time that can be restored, and the next step.
 func (l listing) viewResult(s *render.Screen, newest history) {
-	tone, word, text := render.Good, "ok", "can be restored up to "+s.When(newest.LastTime)
-	switch {
-	case newest.Last == 0:
-		tone, word, text = render.Warn, "empty", "there is no complete full backup"
-	case store.Ahead(newest.LastTime, s.Now):
-		tone, word, text = render.Warn, "wrong clock", text+", which is in the future"
-	case l.whole.Freshness.isFinding():
-		tone, word = render.Plain, "newest"
-	default:
-		text += " (" + cli.Ago(s.Now.Sub(newest.LastTime)) + ")"
+	text := "can be restored up to " + s.When(newest.LastTime)
+	if l.whole.Verdict != verdict.OK {
+		if newest.Last > 0 {
+			s.Fact("newest", text)
+		}
+		l.whole.view(s, l.flags, l.ofAgent)
+		return
 	}
-	damaged := l.whole.Verdict == verify.Damaged
-	if damaged {
-		tone, word = render.Bad, "damaged"
+	if store.Ahead(newest.LastTime, s.Now) { // with --late-after never
+		s.Result(render.Warn, "wrong clock", text+", which is in the future")
+	} else {
+		s.Result(render.Good, "ok", text+" ("+cli.Ago(s.Now.Sub(newest.LastTime))+")")
 	}
-	s.Result(tone, word, text)
-	switch {
-	case damaged:
-		s.Next("Next", command.Textf("see what is intact: %s", hint.SeeDamage).With(l.flags).String())
-	case newest.Last > 0 && newest.Verified == nil && !l.whole.Freshness.isFinding():
+	if newest.Verified == nil {
 		s.Next("Next", command.Textf("check that it can be read back: %s", hint.SeeDamage).With(l.flags).String())
 	}
-	viewFreshness(s, l.whole, l.flags, l.ofAgent)
+}
+
+// viewRecord shows for -o wide the keys and rules that writers are checked against.
+func viewRecord(s *render.Screen, p store.Policy) {
+	if !p.Exists() {
+		return
+	}
+	s.Title("the archive's record")
+	earlier := ""
+	if !p.KeepUntil.IsZero() {
+		earlier = "no writer deletes the backups up to " + s.When(p.KeepUntil) + ", which are from before this record"
+	}
+	for _, row := range [][2]string{
+		{"retention", p.Rules.String()}, {"kept", earlier},
+		{"recipients", store.JoinKeyIDs(p.Recipients)}, {"node files", store.JoinKeyIDs(p.NodeRecipients)},
+		{"dropped", store.JoinKeyIDs(p.Dropped)}, {"signers", strings.Join(p.Signers, " and ")},
+	} {
+		if row[1] != "" {
+			s.Fact(row[0], row[1])
+		}
+	}
 }
 
 func verifiedText(s *render.Screen, v *store.Verified) string {

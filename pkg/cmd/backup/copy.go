@@ -1,15 +1,18 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
@@ -28,7 +31,10 @@ const copyLong = `Copies the archives in one location to another: a folder, s3:/
 
 Each run adds only what is new, and reads back what it wrote. It is safe to interrupt and repeat, also
 while backups go on. FROM is only read. What is deleted or overwritten there stays in the copy, which
-loses old backups only by the --keep rules that you give here.
+loses old backups only by the --keep rules that you give here and those that it has recorded.
+
+It replaces damaged objects in the copy if FROM has them, and then judges the whole copy as backups does.
+` + lateHelp + `
 
 Without --recipient, it copies the encrypted bytes. With --recipient, it decrypts them with --identity
 in memory, and encrypts them for only those keys, node files included. Later runs need the same keys.
@@ -45,6 +51,7 @@ type copyOptions struct {
 	nodeRecipients []string
 	keep           keepFlags
 	dryRun         bool
+	lateFlag
 }
 
 // NewCopyCommand builds "kubectl etcd copy".
@@ -78,8 +85,9 @@ func NewCopyCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.SignKey, "sign-key", "", "sign what is encrypted anew with this private key `FILE` (or "+cli.SignKeyEnv+")")
 	o.AddScratch(flags)
 	o.keep.add(flags)
+	o.addLate(flags)
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would be copied, and change nothing")
-	s.Declare(c, "archive-name etcd store-ca identity trusted-writer recipient dry-run "+RuleFlags,
+	s.Declare(c, "archive-name etcd store-ca identity trusted-writer recipient dry-run drop-rule late-after "+RuleFlags,
 		cli.Mode{Name: "with --recipient", On: cli.With("recipient"), Uses: "node-files-recipient scratch-dir sign-key"})
 	return c
 }
@@ -100,10 +108,10 @@ func (o *copyOptions) complete(from, to string) (options store.CopyOptions, err 
 		return options, cli.Usagef("%s", err.Error()).Hint("leave out as-of in the second location")
 	}
 	o.HintFlags.Archive = o.ReadAgain()
-	if err := o.keep.complete(); err != nil {
+	if err := errors.Join(o.keep.complete(), o.parseLate()); err != nil {
 		return options, err
 	}
-	options.Keep = o.keep.Rules
+	options.Keep, options.DropRules = o.keep.Rules, o.keep.Drop
 	if len(o.Recipients) == 0 {
 		return options, nil
 	}
@@ -141,13 +149,37 @@ func (o *copyOptions) run(ctx context.Context, options store.CopyOptions) (err e
 	}
 	shown := copied{flags: o.HintFlags}
 	for _, one := range copying.Copies {
-		shown.archives = append(shown.archives, copiedArchive{From: copying.From, To: copying.To, DryRun: o.dryRun, CopyReport: one.Report})
+		a := copiedArchive{From: copying.From, To: copying.To, DryRun: o.dryRun, CopyReport: one.Report}
+		if !o.dryRun {
+			if err := o.judge(ctx, one, &a, options.Now); err != nil {
+				return fmt.Errorf("the copy is made, but can't be checked: %w", err)
+			}
+		}
+		shown.archives = append(shown.archives, a)
 	}
 	result := cli.ListOf("ArchiveCopy", shown.archives, func(a copiedArchive) string { return a.Archive.String() })
-	if err := o.Print(result, shown.view); err != nil || shown.isComplete() {
+	return cmp.Or(o.Print(result, shown.view), shown.exit())
+}
+
+// judge adds the verdict on a copy to its result. began is when the source was listed.
+func (o *copyOptions) judge(ctx context.Context, one *store.Copy, a *copiedArchive, began time.Time) error {
+	memory, _ := source.ScratchDir(o.ScratchDir) // a copy must not depend on the cache folder
+	survey, err := one.Target().TakeStock(ctx, memory, one.Cluster())
+	if err != nil {
 		return err
 	}
-	return cli.ExitWith(cli.ExitDamaged)
+	in, err := verdict.Inspect(ctx, one.Target(), survey)
+	if err != nil {
+		return err
+	}
+	a.Copy = one.Target().Location()
+	a.outcome = judge(verdict.Facts{Freshness: o.freshnessIn(one.Source(), in.Pace, began), Listing: &in.Listing})
+	for _, c := range survey.Timelines {
+		for _, damage := range survey.Damage[c.Timeline.ID] {
+			a.Damaged = append(a.Damaged, damage.Error())
+		}
+	}
+	return nil
 }
 
 // checkMounted refuses to copy into the place of a share that is not mounted.

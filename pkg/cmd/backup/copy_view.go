@@ -1,14 +1,18 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // copiedArchive is the result for one archive.
@@ -17,6 +21,10 @@ type copiedArchive struct {
 	To     string `json:"to"`
 	DryRun bool   `json:"dryRun,omitempty"`
 	store.CopyReport
+	// Damaged says what is wrong in the copy after the run.
+	Damaged []string `json:"damaged,omitempty"`
+	outcome          // zero in a dry run
+	Copy    string   `json:"-"` // the location of this archive in To
 }
 
 // copied is what copy shows.
@@ -25,39 +33,91 @@ type copied struct {
 	flags    command.Flags
 }
 
-func (c copied) isComplete() bool {
-	return !slices.ContainsFunc(c.archives, func(a copiedArchive) bool { return len(a.LeftOut)+len(a.Damaged) > 0 })
+// worst returns the archive whose verdict decides. It is the first if all are ok.
+func (c copied) worst() copiedArchive {
+	for _, codes := range [][]verdict.Code{{verdict.Lost, verdict.Damaged}, nil} {
+		for _, a := range c.archives {
+			if len(a.Findings) > 0 && (codes == nil || slices.Contains(codes, a.Verdict)) {
+				return a
+			}
+		}
+	}
+	return c.archives[0]
+}
+
+// total adds up what is left out of all archives, and has a reason why one was not pruned.
+func (c copied) total() (sum store.CopyReport) {
+	for _, a := range c.archives {
+		sum.LeftOut, sum.NotPruned = append(sum.LeftOut, a.LeftOut...), cmp.Or(sum.NotPruned, a.NotPruned)
+		sum.OtherKey, sum.Unprotected, sum.Lost = sum.OtherKey+a.OtherKey, sum.Unprotected+a.Unprotected, sum.Lost+a.Lost
+	}
+	return sum
+}
+
+func (c copied) exit() error {
+	switch sum, worst := c.total(), c.worst(); {
+	case len(sum.LeftOut) > 0:
+		return cli.ExitWith(cli.ExitDamaged)
+	case len(worst.Findings) > 0:
+		return exitFor(worst.Verdict)
+	case sum.NotPruned != "":
+		return cli.ExitWith(cli.ExitError)
+	}
+	return nil
 }
 
 func (c copied) view(s *render.Screen) {
 	s.Header(c.archives[0].From)
-	var leftOut, otherKey, damaged int
 	for _, a := range c.archives {
 		if len(c.archives) > 1 {
 			s.Title(a.Archive.String())
 		}
 		a.view(s)
-		leftOut, otherKey, damaged = leftOut+len(a.LeftOut), otherKey+a.OtherKey, damaged+len(a.Damaged)
 	}
 	if len(c.archives) > 1 {
 		s.Gap()
 	}
-	to := c.archives[0].To
-	switch {
-	case otherKey > 0:
-		s.Result(render.Bad, "incomplete", "no given key opens "+s.Count(int64(otherKey), "object"))
-		s.Next("Fix", "run this again, with one more --identity for each earlier key")
-	case leftOut > 0:
-		s.Result(render.Bad, "incomplete", "the copy lacks "+s.Count(int64(leftOut), "object")+" that can't be read")
-		s.Next("Next", command.Textf("see what is damaged: %s", hint.SeeDamage).With(c.flags).String())
-	case damaged > 0:
-		s.Result(render.Bad, "damaged", "the copy in "+to+" has damage")
-		s.Next("Fix", "delete damaged objects from the copy, and run this again")
-	case c.archives[0].DryRun:
+	switch sum, worst := c.total(), c.worst(); {
+	case len(sum.LeftOut) > 0:
+		viewFindings(s, worst.Findings)
+		c.viewIncomplete(s, sum)
+	case len(worst.Findings) > 0:
+		s.Fact("copy", "in "+worst.To+", which has all that the source can give")
+		worst.outcome.view(s, worst.flagsForCopy(c.flags), false)
+	case sum.NotPruned != "":
+		s.Result(render.Warn, "not pruned", "the copy in "+worst.To+" is up to date, but "+sum.NotPruned)
+	case worst.DryRun:
 		cli.NothingChanged(s)
 	default:
-		s.Result(render.Good, "ok", "the copy in "+to+" is up to date")
+		s.Result(render.Good, "ok", "the copy in "+worst.To+" is up to date")
 	}
+}
+
+func (c copied) viewIncomplete(s *render.Screen, sum store.CopyReport) {
+	switch {
+	case sum.OtherKey > 0:
+		s.Result(render.Bad, "incomplete", "no given key opens "+s.Count(int64(sum.OtherKey), "object"))
+		s.Next("Fix", "run this again, with one more --identity for each earlier key")
+	case sum.Lost == len(sum.LeftOut):
+		s.Result(render.Bad, "incomplete", "the source has lost backups that the copy doesn't have either")
+		s.Next("Next", command.Textf("see what is lost: %s", hint.SeeBackups).With(c.flags).String())
+	case sum.Unprotected == len(sum.LeftOut):
+		s.Result(render.Bad, "incomplete", "the copy lacks "+s.Count(int64(sum.Unprotected), "full backup")+" from before the encryption or the signature")
+		s.Next("Fix", command.Textf("delete them from the source if you don't need them; or, if you trust them, copy them too: %s",
+			rerun.Overrule(rerun.Unprotected)).With(c.flags).String())
+	default:
+		s.Result(render.Bad, "incomplete", "the copy lacks "+s.Count(int64(len(sum.LeftOut)), "object")+" that can't be read")
+		s.Next("Next", command.Textf("see what is damaged: %s", hint.SeeDamage).With(c.flags).String())
+	}
+}
+
+// flagsForCopy returns the flags with which a next step reads the copy, and not the source.
+func (a copiedArchive) flagsForCopy(flags command.Flags) command.Flags {
+	flags.Archive = slices.Clone(flags.Archive)
+	if i := slices.Index(flags.Archive, "--archive"); i >= 0 {
+		flags.Archive[i+1] = a.Copy
+	}
+	return flags
 }
 
 func (a copiedArchive) view(s *render.Screen) {
@@ -99,7 +159,12 @@ func (a copiedArchive) view(s *render.Screen) {
 		leftOut = append(leftOut, object.Name+": "+object.Reason)
 	}
 	viewProblems(s, "left out", leftOut)
-	viewProblems(s, "in the copy", a.Damaged)
+	if len(a.Damaged) > 1 { // the verdict names the first
+		viewProblems(s, "in the copy", a.Damaged)
+	}
+	if a.Note != "" {
+		cli.ViewNotes(s, warning.State, []string{a.Note})
+	}
 }
 
 func (a copiedArchive) viewDetails(s *render.Screen) {

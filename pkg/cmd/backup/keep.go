@@ -3,7 +3,9 @@ package backup
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -21,7 +23,10 @@ type keepFlags struct {
 	maxSize string
 	All     bool
 	Rules   store.Keep
-	pruner  store.RepeatedPruner
+	// Drop are the archive's rules that take the values of these.
+	Drop      []store.RuleName
+	dropNames []string
+	pruner    store.RepeatedPruner
 }
 
 // KeepNames are the flags that say what to keep, except --keep-all.
@@ -35,6 +40,7 @@ func (f *keepFlags) add(flags *pflag.FlagSet) {
 	flags.IntVar(&f.Rules.Weekly, "keep-weekly", 0, "keep one full backup per week, for `N` weeks")
 	flags.IntVar(&f.Rules.Monthly, "keep-monthly", 0, "keep one full backup per month, for `N` months")
 	flags.StringVar(&f.maxSize, "max-size", "", "delete the oldest backups once they exceed this `SIZE`, such as 100GiB")
+	flags.StringSliceVar(&f.dropNames, "drop-rule", nil, "let the value given here, or none, replace this `RULE` of the archive, such as keep-monthly")
 }
 
 // complete parses the rules, and refuses values that are not clear.
@@ -54,10 +60,30 @@ func (f *keepFlags) complete() (err error) {
 			return cli.Usagef("a --keep flag can't be negative: use 0 or more").Hint("run this: %s", rerun.Set("--keep-within", rerun.Retention).Set("--keep-daily", rerun.Number).Without(KeepNames...))
 		}
 	}
+	for _, typed := range f.dropNames {
+		name := store.RuleName(strings.TrimLeft(strings.TrimSpace(typed), "-"))
+		if !slices.Contains(store.RuleNames(), name) {
+			return cli.Usagef("--drop-rule %q is no retention rule: use %s", typed, store.JoinRules(store.RuleNames())).Hint(
+				"correct it, and run this again: %s", rerun.Same())
+		}
+		f.AddDrop(name)
+	}
 	if f.All && !f.Rules.IsZero() {
 		return cli.AgainWithout(cli.Usagef("--keep-all keeps everything: leave out the other --keep flags and --max-size"), KeepNames...)
 	}
 	return nil
+}
+
+// AddDrop lets a rule of the archive take the value of these rules.
+func (f *keepFlags) AddDrop(name store.RuleName) {
+	if !slices.Contains(f.Drop, name) {
+		f.Drop = append(f.Drop, name)
+	}
+}
+
+// settings returns the rules for the archive's record.
+func (f *keepFlags) settings() store.Settings {
+	return store.Settings{Rules: store.RulesOf(f.Rules, f.All), DropRules: f.Drop}
 }
 
 // Args returns the rules as flags.
@@ -80,6 +106,9 @@ func (f *keepFlags) Args() (list []string) {
 	}
 	if f.All {
 		list = append(list, "--keep-all")
+	}
+	if len(f.Drop) > 0 {
+		list = append(list, "--drop-rule", store.JoinRules(f.Drop))
 	}
 	return list
 }

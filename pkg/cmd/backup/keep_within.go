@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -47,17 +48,6 @@ func twoReadings(text string) (minutes, months time.Duration, differ bool) {
 	return minutes, months, minutes != months
 }
 
-// plainDuration writes a duration in a unit that has only one meaning.
-func plainDuration(d time.Duration) string {
-	switch {
-	case d%(24*time.Hour) == 0:
-		return fmt.Sprintf("%dd", d/(24*time.Hour))
-	case d%time.Hour == 0:
-		return fmt.Sprintf("%dh", d/time.Hour)
-	}
-	return fmt.Sprintf("%ds", d/time.Second)
-}
-
 // unclear returns the error for a value with two readings.
 func unclear(text string) error {
 	return fmt.Errorf("--keep-within %q is not clear: m means minutes here, but months in restic", text)
@@ -66,7 +56,7 @@ func unclear(text string) error {
 // parseWithin reads the value of --keep-within, and refuses one that restic reads differently.
 func parseWithin(text string) (time.Duration, error) {
 	with := func(meant time.Duration) rerun.Line {
-		value := plainDuration(meant)
+		value := store.PlainDuration(meant)
 		return rerun.Set("--keep-within", rerun.From(&value))
 	}
 	if minutes, months, differ := twoReadings(text); differ {
@@ -89,7 +79,7 @@ func parseWithin(text string) (time.Duration, error) {
 // the longer reading of an unclear --keep-within, and warns.
 func (f *keepFlags) completeRunning(s *cli.Session) error {
 	if _, months, differ := twoReadings(f.Within); differ {
-		plain := plainDuration(months)
+		plain := store.PlainDuration(months)
 		s.Warn(warning.Advisory(warning.Chosen, "%v. It is read as months (%s), which deletes less; write it in days or hours", unclear(f.Within), plain))
 		f.Within = plain
 	}

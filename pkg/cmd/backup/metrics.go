@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 )
 
 // Metrics are the Prometheus metrics of a continuous backup. A nil *metrics ignores all events.
@@ -28,6 +29,27 @@ type Metrics struct {
 	baseBytes, failures, waiting   float64
 	disagree, connected, timelines float64
 	floor                          float64
+	judge                          func() verdict.Verdict // nil until the backup runs
+}
+
+// JudgeBy sets where the verdict on the backup comes from.
+func (m *Metrics) JudgeBy(judge func() verdict.Verdict) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.judge = judge
+}
+
+func (m *Metrics) backupOK() (value float64, known bool) {
+	if m.judge == nil {
+		return 0, false
+	}
+	if m.judge().Fails() {
+		return 0, true
+	}
+	return 1, true
 }
 
 // startMetrics serves the metrics on an address, or returns nil if the address is empty.
@@ -113,6 +135,7 @@ var metricDescriptions = []struct {
 	kind       prometheus.ValueType
 	value      func(*Metrics) (float64, bool)
 }{
+	{"backup_ok", "1 if the backup is current, complete and has the archive's keys, by the verdict that all commands use.", prometheus.GaugeValue, (*Metrics).backupOK},
 	{"last_base_age_seconds", "Time since the last full backup was stored; absent if there is none.", prometheus.GaugeValue, func(m *Metrics) (float64, bool) { return age0(m.lastBase) }},
 	{"last_segment_age_seconds", "Time since the last changes were stored; absent if there are none.", prometheus.GaugeValue, func(m *Metrics) (float64, bool) { return age0(m.lastSegment) }},
 	{"lag_seconds", "Age of the newest state that this writer stored or found; a time in the future counts as old.", prometheus.GaugeValue, func(m *Metrics) (float64, bool) { return age0(m.until) }},

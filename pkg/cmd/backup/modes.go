@@ -26,7 +26,7 @@ func declareBackup(s *cli.Session, c *cobra.Command) {
 	s.Declare(c, "abort-at-quota archive cluster-uid file from heartbeat-url keep-all no-encryption rate recipient "+RuleFlags, append(cli.Connecting("", nil),
 		cli.Mode{Name: "with a snapshot file", Uses: "overwrite", On: func(l cli.Line) bool { file, _ := place(l); return file != "-" && !archive(l) }},
 		cli.Mode{
-			Name: "with an archive", On: archive, Uses: "archive-etcd archive-name store-ca flush scratch-dir", Owns: "dry-run follow sign-key",
+			Name: "with an archive", On: archive, Uses: "archive-etcd archive-name store-ca flush scratch-dir", Owns: "drop-rule dry-run follow sign-key " + RecordFlags,
 			Enter: func(l cli.Line) rerun.Line {
 				file, _ := place(l)
 				return rerun.Set("--archive", rerun.Location).Without("--file", file)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
@@ -105,7 +106,7 @@ func dailyAndRecent() listing {
 	add(2*day, 22*time.Hour)
 	add(22*time.Hour-17*time.Minute, 4*time.Second)
 	h.Gaps = gapsOf(h.Spans, []store.Hole{{First: 1, Last: 13000}})
-	return listing{location: shownArchive, timelines: []history{h}, nodes: make([]nodeRow, 3), whole: outcome{Verdict: verify.OK}}
+	return listing{location: shownArchive, timelines: []history{h}, nodes: make([]nodeRow, 3), whole: outcome{Verdict: verdict.OK}}
 }
 
 func TestBackupsScreens(t *testing.T) {
@@ -121,6 +122,18 @@ func TestBackupsScreens(t *testing.T) {
 	h.Spans, h.Gaps, h.LastTime, l.nodes = h.Spans[:12], gapsOf(h.Spans[:12], nil), ago(3*day), nil
 	l.whole = (&lateFlag{limits: store.DefaultLateLimits()}).outcomeOf(store.Backup{Newest: h.LastTime, Every: day}, clitest.Noon)
 	clitest.Screen(t, "backups-late", l.view)
+}
+
+func TestLossScreens(t *testing.T) {
+	lost := verdict.Loss{Bases: 12, From: ago(14 * day), To: ago(3 * day)}
+	l := dailyAndRecent()
+	h := &l.timelines[0]
+	h.Spans, h.Bases, h.Bytes = h.Spans[12:], h.Bases[12:], 4900<<20
+	h.Gaps = gapsOf(h.Spans, nil)
+	l.whole = judge(verdict.Facts{Listing: &verdict.Listing{Lost: lost}})
+	clitest.Screen(t, "backups-lost", l.view)
+	plan := &store.Acceptance{Left: 96, Lost: store.Lost{Bases: make([]time.Time, lost.Bases)}}
+	clitest.Screen(t, "prune-accept-loss", func(s *render.Screen) { viewAcceptance(s, shownArchive, plan, lost) })
 }
 
 func TestMissedChanges(t *testing.T) {
@@ -151,7 +164,7 @@ func deeplyChecked() checked {
 		Spans:  []store.Span{{First: 180000, Last: 184467, To: ago(4 * time.Second)}},
 		Proofs: []restore.Proof{{Revision: 184000, Members: []string{"a", "b", "c"}, Voters: 3, Proven: true}},
 	}
-	c := checked{location: shownArchive, whole: outcome{Verdict: verify.OK}}
+	c := checked{location: shownArchive, whole: outcome{Verdict: verdict.OK}}
 	c.Timelines, c.HasBase = []verify.Timeline{{Verification: &source.Verification{Verification: read}}}, true
 	c.Rebuild = &verify.Rebuild{Possible: true, Fit: &rebuild.Fit{Encrypted: 212}}
 	return c
@@ -169,7 +182,7 @@ func TestVerifyScreens(t *testing.T) {
 	clitest.Screen(t, "verify-pruned", c.view)
 	read.Spans = whole
 	read.Faults = []restore.Fault{{Object: "base of revision 179000", Error: "its checksum is wrong"}}
-	c.Rebuild, c.whole.Verdict = &verify.Rebuild{}, verify.Damaged
+	c.Rebuild, c.whole = &verify.Rebuild{}, judge(verdict.Facts{Reading: &verdict.Reading{Damaged: true}})
 	clitest.Screen(t, "verify-damaged", c.view)
 }
 

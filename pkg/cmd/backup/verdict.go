@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
@@ -15,17 +15,17 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
-const lateHelp = `The exit code is 3 if the backup is late by its own interval, and 5 if it
-is damaged. For an archive that you no longer write to, add --late-after never.`
+const lateHelp = `The exit code is 5 if backups are damaged or lost, and 3 for any other
+finding, such as a backup that is late by its own interval. For an archive that you no longer write to, add --late-after never.`
 
-// exitFor returns the exit of backups or verify.
-func exitFor(v verify.Verdict) error {
+// exitFor returns the exit of backups, verify or copy.
+func exitFor(v verdict.Code) error {
 	switch v {
-	case verify.OK:
+	case verdict.OK:
 		return nil
-	case verify.Damaged, verify.NotVerified:
+	case verdict.Lost, verdict.Damaged, verdict.NotVerified:
 		return cli.ExitWith(cli.ExitDamaged)
-	case verify.Failed:
+	case verdict.Failed:
 		return cli.ExitWith(cli.ExitError)
 	}
 	return cli.ExitWith(cli.ExitFindings)
@@ -33,8 +33,10 @@ func exitFor(v verify.Verdict) error {
 
 // outcome is the result for a whole archive or folder. Freshness says only whether it is late, also if it is damaged.
 type outcome struct {
-	Verdict   verify.Verdict `json:"verdict"`
-	Freshness freshness      `json:"freshness,omitzero"`
+	Verdict   verdict.Code      `json:"verdict,omitempty"`
+	Depth     verdict.Depth     `json:"depth,omitempty"`
+	Findings  []verdict.Finding `json:"findings,omitempty"`
+	Freshness freshness         `json:"freshness,omitzero"`
 }
 
 // freshness is zero if it was not judged.
@@ -67,38 +69,73 @@ func (f *lateFlag) parseLate() error {
 	return nil
 }
 
-// outcomeOf judges a backup's age alone.
-func (f *lateFlag) outcomeOf(b store.Backup, now time.Time) outcome {
+// freshnessOf judges a backup's age. It is zero with --late-after never, unless there is no backup.
+func (f *lateFlag) freshnessOf(b store.Backup, now time.Time) store.Freshness {
 	v := f.limits.Judge(b, now)
 	if f.lateAfter == never && v.State != store.BackupMissing {
-		return outcome{Verdict: verify.OK}
+		return store.Freshness{}
 	}
-	return outcome{Verdict: verify.Verdict(v.State), Freshness: freshness{v}}
+	return v
 }
 
-// outcomeIn is outcomeOf for an archive. A bucket as it was has no later backups, so it is late only by --late-after.
-func (f *lateFlag) outcomeIn(a *store.Archive, b store.Backup, now time.Time) outcome {
+// freshnessIn is freshnessOf for an archive. A bucket as it was has no later backups, so it is late only by --late-after.
+func (f *lateFlag) freshnessIn(a *store.Archive, b store.Backup, now time.Time) store.Freshness {
 	if f.lateAfter == "" && !a.AsOf().IsZero() {
-		return (&lateFlag{lateAfter: never, limits: f.limits}).outcomeOf(b, now)
+		return (&lateFlag{lateAfter: never, limits: f.limits}).freshnessOf(b, now)
 	}
-	return f.outcomeOf(b, now)
+	return f.freshnessOf(b, now)
 }
 
-// viewFreshness ends a view if the backup is not on time. ofAgent means that an agent writes it, or did.
-func viewFreshness(s *render.Screen, o outcome, flags command.Flags, ofAgent bool) {
-	if !o.Freshness.isFinding() {
+// outcomeOf judges snapshots, of which only the age is known.
+func (f *lateFlag) outcomeOf(b store.Backup, now time.Time) outcome {
+	return judge(verdict.Facts{Freshness: f.freshnessOf(b, now)})
+}
+
+func judge(facts verdict.Facts) outcome {
+	v := verdict.Judge(facts)
+	return outcome{Verdict: v.Code, Depth: v.Depth, Findings: v.Findings, Freshness: freshness{facts.Freshness}}
+}
+
+// view ends a screen with the findings: the worst as the result, with the only next step. It shows nothing if there are none.
+// ofAgent means that an agent writes the backup, or did.
+func (o outcome) view(s *render.Screen, flags command.Flags, ofAgent bool) {
+	if len(o.Findings) == 0 {
 		return
 	}
-	const retired = "if it was stopped on purpose, add --late-after never"
-	word, fix := string(o.Freshness.State), command.Textf("check this machine's clock, and start the backup's job or writer again; "+retired)
-	switch {
-	case o.Freshness.State == store.WrongClock:
-		word, fix = "wrong clock", command.Textf("set the clocks of this machine and of the one that takes the backups: timedatectl set-ntp true")
-	case ofAgent:
-		fix = command.Textf("see why the agents store nothing: %s; "+retired, command.New(command.Kubernetes, "agent", "status"))
-	case o.Freshness.State == store.BackupMissing:
-		fix = command.Textf("take a first backup: %s", hint.TakeBase)
+	worst := o.Findings[0]
+	if worst.Code != verdict.Lost || s.Wide { // the rest follows from a loss
+		viewFindings(s, o.Findings[1:])
 	}
-	s.Result(render.Bad, word, cli.Lateness(o.Freshness.Freshness))
-	cli.ViewFix(s, fix.With(flags))
+	s.Result(toneOf(worst), cli.VerdictWord(worst.Code), worst.Text)
+	cli.ViewFix(s, fixOf(worst, ofAgent).With(flags))
+}
+
+func viewFindings(s *render.Screen, findings []verdict.Finding) {
+	for _, f := range findings {
+		s.Finding(toneOf(f), cli.VerdictWord(f.Code), f.Text)
+	}
+}
+
+func toneOf(f verdict.Finding) render.Tone {
+	if f.Minor {
+		return render.Warn
+	}
+	return render.Bad
+}
+
+// fixOf returns the next step for a finding.
+func fixOf(f verdict.Finding, ofAgent bool) command.Text {
+	const retired = "if it was stopped on purpose, add --late-after never"
+	stopped := f.Code == verdict.Late || f.Code == verdict.Missing
+	switch {
+	case f.Code == verdict.WrongClock:
+		return command.Textf("set the clocks of this machine and of the one that takes the backups: timedatectl set-ntp true")
+	case !stopped:
+		return f.Fix
+	case ofAgent:
+		return command.Textf("see why the agents store nothing: %s; "+retired, command.New(command.Kubernetes, "agent", "status"))
+	case f.Code == verdict.Missing:
+		return command.Textf("take a first backup: %s", hint.TakeBase)
+	}
+	return command.Textf("check this machine's clock, and start the backup's job or writer again; " + retired)
 }

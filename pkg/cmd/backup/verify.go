@@ -11,13 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -168,7 +168,9 @@ func (o *verifyOptions) runArchive(ctx context.Context, options verify.Options) 
 	o.record.Compared = compared{Compared: c.Compared(a.Origin()), Age: c.whole.Freshness.State != "", Timeline: spec.Archive.Timeline}
 	problem := c.unlisted
 	switch {
-	case problem != nil, c.Verdict != verify.Failed:
+	case c.whole.Verdict == verdict.Lost:
+		problem = nil
+	case problem != nil, c.whole.Verdict != verdict.Failed:
 	case c.HasBase:
 		problem = fmt.Errorf("read the newest data: %w", c.Rebuild.Unread)
 	default:
@@ -176,39 +178,53 @@ func (o *verifyOptions) runArchive(ctx context.Context, options verify.Options) 
 		problem = command.WithHint(err, "see what the archive contains: %s", hint.SeeBackups)
 	}
 	end := o.conclude(ctx, c.whole.Verdict, problem)
-	c.whole.Verdict = o.record.Verdict
+	c.whole.Verdict, o.record.Findings = o.record.Verdict, c.whole.Findings
 	return cmp.Or(o.printArchive(c, spec.Archive), end)
 }
 
 // checkArchive reads an archive, and judges its age and its contents.
 func (o *verifyOptions) checkArchive(ctx context.Context, a *source.Opened, spec source.Spec, options verify.Options) (checked, error) {
 	c := checked{
-		location: a.Location(), timeline: string(spec.Archive.Timeline), whole: outcome{Verdict: verify.OK}, flags: o.HintFlags, ofAgent: spec.Archive.Found(),
+		location: a.Location(), timeline: string(spec.Archive.Timeline), whole: outcome{Verdict: verdict.OK}, flags: o.HintFlags, ofAgent: spec.Archive.Found(),
 	}
-	timelines, damage, err := a.List(ctx, spec.Archive.Timeline)
+	survey, err := a.Survey(ctx)
 	if err != nil {
 		return c, err
 	}
-	all, err := readContents(ctx, a.Archive, timelines)
+	all := survey.Timelines
+	if only := spec.Archive.Timeline; only != "" {
+		all = slices.DeleteFunc(slices.Clone(all), func(c *store.Contents) bool { return c.Timeline.ID != only })
+		if len(all) == 0 {
+			return c, &source.NoTimelineError{Location: a.Location(), ID: only}
+		}
+	}
+	c.unlisted, o.record.EtcdVersion = survey.Unlisted, newestEtcdVersion(all)
+	_, pace, err := verdict.Pace(ctx, a.Archive, all)
 	if err != nil {
 		return c, err
 	}
-	c.unlisted, o.record.EtcdVersion = damage, newestEtcdVersion(all)
-	_, pace, err := collect.Pace(ctx, a.Archive, all)
-	if err != nil {
-		return c, err
-	}
+	var facts verdict.Facts
 	if c.timeline == "" { // an old timeline has ended, and is not late
-		c.whole = o.outcomeIn(a.Archive, pace, o.now()) // now, because the reading may take hours
+		facts.Freshness = o.freshnessIn(a.Archive, pace, o.now()) // now, because the reading may take hours
 	}
 	c.Result, err = verify.Archive(ctx, a, spec, all, options)
 	if errors.As(err, new(verify.SealedError)) {
 		return c, cli.RunThis(cli.Usagef("--deep needs the private key: add --identity FILE"), rerun.Set("--identity", rerun.File))
 	}
-	if c.Verdict != verify.OK {
-		c.whole.Verdict = c.Verdict
+	if err != nil {
+		return c, err
 	}
-	return c, err
+	for _, t := range c.Timelines {
+		survey.Verified[t.Timeline] = t.Record
+	}
+	o.FindVersions(ctx, survey)
+	listing := verdict.ListingOf(a.Archive, survey)
+	if c.timeline != "" { // the rest is about the newest timeline
+		listing = verdict.Listing{Lost: listing.Lost}
+	}
+	facts.Listing, facts.Reading = &listing, &c.Reading
+	c.whole = judge(facts)
+	return c, nil
 }
 
 func (o *verifyOptions) printArchive(c checked, archive source.Archive) error {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -72,7 +73,7 @@ func rebuildState(c *verify.Rebuild) state {
 func hasDamagedFiles(c *verify.Rebuild) bool { return c.Stored != nil && len(c.Stored.Damaged) > 0 }
 
 // viewRebuild shows whether a rebuild is possible, why not, and the next step. c may be nil.
-func viewRebuild(s *render.Screen, c *verify.Rebuild, verdict verify.Verdict, flags command.Flags) {
+func viewRebuild(s *render.Screen, c *verify.Rebuild, code verdict.Code, flags command.Flags) {
 	if c == nil {
 		return
 	}
@@ -80,7 +81,7 @@ func viewRebuild(s *render.Screen, c *verify.Rebuild, verdict verify.Verdict, fl
 	case render.Dim:
 		s.Finding(st.tone, st.word, st.text)
 	case render.Good:
-		s.Result(st.tone, okOr("checked", verdict), st.text)
+		s.Result(st.tone, okOr("checked", code), st.text)
 	default:
 		s.Result(st.tone, st.word, st.text)
 	}

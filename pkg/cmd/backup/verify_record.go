@@ -5,8 +5,10 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
@@ -16,10 +18,11 @@ import (
 
 // record is what an auditor needs of one run. It is at the top of the JSON for an archive, for a snapshot and for an error.
 type record struct {
-	Verdict  verify.Verdict `json:"verdict"`
-	Time     time.Time      `json:"time"` // of the start
-	Finished time.Time      `json:"finished"`
-	Version  string         `json:"version"` // of this program
+	Verdict  verdict.Code      `json:"verdict"`
+	Findings []verdict.Finding `json:"findings,omitempty"`
+	Time     time.Time         `json:"time"` // of the start
+	Finished time.Time         `json:"finished"`
+	Version  string            `json:"version"` // of this program
 	// Location is the archive or the snapshot, without secrets. It is empty if none was found, or if it is no valid address.
 	Location    string   `json:"location"`
 	EtcdVersion string   `json:"etcdVersion,omitempty"` // that the newest full backup or the snapshot names
@@ -45,18 +48,18 @@ type failedVerification struct {
 
 // conclude completes the record, and returns the error that ends the command. problem is what is wrong besides the result; it
 // may be nil. The exit code follows from these two, so the verdict is set here, before anything is shown.
-func (o *verifyOptions) conclude(ctx context.Context, found verify.Verdict, problem error) error {
+func (o *verifyOptions) conclude(ctx context.Context, found verdict.Code, problem error) error {
 	o.record.Verdict, o.record.Finished = found, o.now()
 	switch {
 	case problem != nil:
 		report := o.ReportOf(ctx, problem)
-		o.record.Verdict, o.record.Message = verify.Failed, input.HideSecrets(report.Message)
+		o.record.Verdict, o.record.Message = verdict.Failed, input.HideSecrets(report.Message)
 		if report.ExitCode == cli.ExitDamaged {
-			o.record.Verdict = verify.Damaged
+			o.record.Verdict = verdict.Damaged
 		}
 		return problem
-	case len(o.Shortfalls()) > 0 && found != verify.Damaged && found != verify.NotVerified:
-		o.record.Verdict = verify.Failed
+	case len(o.Shortfalls()) > 0 && !slices.Contains([]verdict.Code{verdict.Lost, verdict.Damaged, verdict.NotVerified}, found):
+		o.record.Verdict = verdict.Failed
 		return nil // the session ends a run that has had a shortfall
 	}
 	return exitFor(found)
@@ -68,7 +71,7 @@ func (o *verifyOptions) recordFailure(ctx context.Context, err error) error {
 	if err == nil || concluded || !forPrograms {
 		return err
 	}
-	err = o.conclude(ctx, verify.Failed, err)
+	err = o.conclude(ctx, verdict.Failed, err)
 	report := o.ReportOf(ctx, err)
 	failure := failedVerification{record: o.record, Hints: report.Hints, ExitCode: report.ExitCode}
 	for i, hint := range failure.Hints { // they repeat the command line, and the record is shown to others

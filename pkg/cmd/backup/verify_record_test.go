@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -36,9 +36,9 @@ func (l rebuildLab) streams(line string, stdin []byte) (code int, stdout, stderr
 var verdictLine = regexp.MustCompile(`(?m)^(ok|late|no rebuild|not verified|damaged|failed):`)
 
 // audit runs verify for a person and for a program, checks that both get the verdict and its exit code, and returns the record.
-func (l rebuildLab) audit(args string, verdict verify.Verdict, location string, stdin ...byte) record {
+func (l rebuildLab) audit(args string, want verdict.Code, location string, stdin ...byte) record {
 	l.t.Helper()
-	exit := map[verify.Verdict]int{"ok": 0, "failed": 1, "late": 3, "noRebuild": 3, "damaged": 5, "notVerified": 5}[verdict]
+	exit := map[verdict.Code]int{"ok": 0, "failed": 1, "late": 3, "noRebuild": 3, "damaged": 5, "notVerified": 5}[want]
 	code, screen, said := l.streams("verify "+args, stdin)
 	l.t.Logf("$ verify %s\n%s%s", args, screen, said)
 	words := verdictLine.FindAllStringSubmatch(screen, -1)
@@ -46,8 +46,8 @@ func (l rebuildLab) audit(args string, verdict verify.Verdict, location string, 
 	case code != exit:
 		l.t.Errorf("%s: exit code %d, want %d", args, code, exit)
 	case screen == "" && strings.Contains(said, "error: "):
-	case len(words) == 0 || !strings.EqualFold(strings.ReplaceAll(words[len(words)-1][1], " ", ""), string(verdict)):
-		l.t.Errorf("%s: the screen doesn't end with %s", args, verdict)
+	case len(words) == 0 || !strings.EqualFold(strings.ReplaceAll(words[len(words)-1][1], " ", ""), string(want)):
+		l.t.Errorf("%s: the screen doesn't end with %s", args, want)
 	case exit != 0 && strings.Contains("\n"+screen, "\nok:"):
 		l.t.Errorf("%s: the screen says ok", args)
 	case exit != 0 && exit != cli.ExitFindings && strings.Contains(screen, "is complete"):
@@ -57,17 +57,17 @@ func (l rebuildLab) audit(args string, verdict verify.Verdict, location string, 
 	code, out, _ := l.streams("verify "+args+" -o json", stdin)
 	var got struct {
 		record
-		Items []struct{ Verdict verify.Verdict }
+		Items []struct{ Verdict verdict.Code }
 	}
 	l.must(json.Unmarshal([]byte(out), &got))
-	if code != exit || got.Verdict != verdict || got.Location != strings.Replace(location, "@", l.dir, 1) {
-		l.t.Errorf("%s: exit code %d, want %d and %s for %s:\n%s", args, code, exit, verdict, location, out)
+	if code != exit || got.Verdict != want || got.Location != strings.Replace(location, "@", l.dir, 1) {
+		l.t.Errorf("%s: exit code %d, want %d and %s for %s:\n%s", args, code, exit, want, location, out)
 	}
 	if got.Version != "v1.2.3" || got.Time.IsZero() || got.Finished.IsZero() {
 		l.t.Errorf("%s: the version or a time is missing:\n%s", args, out)
 	}
 	for _, item := range got.Items {
-		if item.Verdict != verdict {
+		if item.Verdict != want {
 			l.t.Errorf("%s: a timeline has the verdict %s", args, item.Verdict)
 		}
 	}
@@ -123,32 +123,32 @@ func TestRecordOfAnArchive(t *testing.T) {
 	l.run("backup --archive @/archive --archive-name c --recipient "+key.String()+from, 0)
 	const at, deep = "@/archive/c/main", "@/archive --identity @/key --deep --scratch-dir @"
 
-	sealed := l.audit("@/archive", verify.OK, at)
+	sealed := l.audit("@/archive", verdict.OK, at)
 	l.wantCompared(sealed, "1 checksums age")
 	if sealed.EtcdVersion == "" {
 		t.Error("etcd's version is missing")
 	}
-	l.wantCompared(l.audit("@/archive --identity @/key --late-after never", verify.OK, at), "1 checksums contents")
-	l.wantCompared(l.audit("@/archive --identity @/other-key", verify.NotVerified, at), "1 age")
-	l.audit(deep+" --node-files @/foreign.tar", verify.NoRebuild, at)
-	l.audit(deep+" --node-files @/foreign.tar --late-after 1ms", verify.NoRebuild, at)
+	l.wantCompared(l.audit("@/archive --identity @/key --late-after never", verdict.OK, at), "1 checksums contents")
+	l.wantCompared(l.audit("@/archive --identity @/other-key", verdict.NotVerified, at), "1 age")
+	l.audit(deep+" --node-files @/foreign.tar", verdict.NoRebuild, at)
+	l.audit(deep+" --node-files @/foreign.tar --late-after 1ms", verdict.NoRebuild, at)
 	l.store("node0", own, key)
-	l.wantCompared(l.audit(deep, verify.OK, at), "1 checksums contents restored nodeFiles age")
+	l.wantCompared(l.audit(deep, verdict.OK, at), "1 checksums contents restored nodeFiles age")
 	l.audit(deep+" --late-after 1ms", "late", at)
 
 	for _, damaged := range []string{"*/base-*.age", "*/base-*.info", "*/timeline.json", "nodes/*/*.age"} {
 		back := l.flip("archive/c/main/" + damaged)
-		l.audit(deep+" --late-after 1ms", verify.Damaged, at)
+		l.audit(deep+" --late-after 1ms", verdict.Damaged, at)
 		back()
 	}
 	lost := filepath.Join(l.dir, "archive/c/main/20200101T000000Z-00000bad")
 	l.must(os.Mkdir(lost, 0o700))
 	l.must(os.WriteFile(filepath.Join(lost, "timeline.json"), []byte("junk"), 0o600))
-	l.audit(deep, verify.Damaged, at)
+	l.audit(deep, verdict.Damaged, at)
 	l.must(os.RemoveAll(lost))
 
-	l.audit("@/archive --timeline 20990101T000000Z-00000bad", verify.Failed, at)
-	l.wantCompared(l.audit("--archive @/lost", verify.Failed, "@/lost"), "0")
+	l.audit("@/archive --timeline 20990101T000000Z-00000bad", verdict.Failed, at)
+	l.wantCompared(l.audit("--archive @/lost", verdict.Failed, "@/lost"), "0")
 	bases, err := filepath.Glob(filepath.Join(l.dir, "archive/c/main/*/base-*"))
 	l.must(err)
 	records, err := filepath.Glob(filepath.Join(l.dir, "archive/c/main/*/verified.json"))
@@ -156,7 +156,8 @@ func TestRecordOfAnArchive(t *testing.T) {
 	for _, file := range append(bases, records...) {
 		l.must(os.Remove(file))
 	}
-	if r := l.audit("@/archive", verify.Failed, at); !strings.Contains(r.Message, "nothing was verified") {
+	l.must(os.RemoveAll(filepath.Join(l.dir, "archive/c/main/records"))) // with the inventory, they would be lost
+	if r := l.audit("@/archive", verdict.Failed, at); !strings.Contains(r.Message, "nothing was verified") {
 		t.Errorf("the message is %q", r.Message)
 	}
 }
@@ -168,20 +169,20 @@ func TestRecordOfASnapshot(t *testing.T) {
 	whole, err := os.ReadFile(filepath.Join(l.dir, "s.db"))
 	l.must(err)
 
-	l.wantCompared(l.audit("@/s.db", verify.OK, "@/s.db"), "1 checksums contents")
-	l.wantCompared(l.audit("@/s.db --node-files @/own.tar", verify.OK, "@/s.db"), "1 checksums contents nodeFiles")
-	l.audit("@/s.db --node-files @/foreign.tar", verify.NoRebuild, "@/s.db")
-	l.audit("@/s.db --node-files @/key", verify.Failed, "@/s.db")
-	l.audit("@/s.db.age --identity @/key --scratch-dir @", verify.OK, "@/s.db.age")
-	l.audit("@/s.db.age", verify.Failed, "@/s.db.age")
-	l.audit("- --scratch-dir @", verify.OK, "-", whole...)
-	l.audit("@/missing.db", verify.Failed, "@/missing.db")
+	l.wantCompared(l.audit("@/s.db", verdict.OK, "@/s.db"), "1 checksums contents")
+	l.wantCompared(l.audit("@/s.db --node-files @/own.tar", verdict.OK, "@/s.db"), "1 checksums contents nodeFiles")
+	l.audit("@/s.db --node-files @/foreign.tar", verdict.NoRebuild, "@/s.db")
+	l.audit("@/s.db --node-files @/key", verdict.Failed, "@/s.db")
+	l.audit("@/s.db.age --identity @/key --scratch-dir @", verdict.OK, "@/s.db.age")
+	l.audit("@/s.db.age", verdict.Failed, "@/s.db.age")
+	l.audit("- --scratch-dir @", verdict.OK, "-", whole...)
+	l.audit("@/missing.db", verdict.Failed, "@/missing.db")
 	l.flip("s.db")
-	l.audit("@/s.db", verify.Damaged, "@/s.db")
+	l.audit("@/s.db", verdict.Damaged, "@/s.db")
 
 	dir := server.Etcd.Config().Dir
 	server.Stop()
-	l.wantCompared(l.audit(dir+" --scratch-dir @", verify.OK, dir), "1 contents")
+	l.wantCompared(l.audit(dir+" --scratch-dir @", verdict.OK, dir), "1 contents")
 	l.run("verify "+dir+" --scratch-dir @", 0, "has no checksum, but can be restored")
 }
 
@@ -194,7 +195,7 @@ func TestRecordHasNoSecretOfALocation(t *testing.T) {
 	host := strings.TrimPrefix(bucket.Endpoint, "http://")
 	place, _, _ := strings.Cut(strings.TrimPrefix(bucket.URL(""), "s3://"), "?")
 	place = strings.TrimSuffix(place, "/")
-	if r := l.audit("http://user:"+secret+"@"+host+"/"+place+"/etcd", verify.OK, bucket.Endpoint+"/"+place+"/etcd/c/main"); r.Compared.Bytes == 0 {
+	if r := l.audit("http://user:"+secret+"@"+host+"/"+place+"/etcd", verdict.OK, bucket.Endpoint+"/"+place+"/etcd/c/main"); r.Compared.Bytes == 0 {
 		t.Error("nothing was read")
 	}
 	for _, name := range []string{"/etcd", "/empty", "/s.db"} {

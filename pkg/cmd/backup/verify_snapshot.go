@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -49,14 +50,14 @@ func (c checkedSnapshot) view(s *render.Screen, flags command.Flags) {
 	if s.Wide {
 		s.Fact("read", fmt.Sprintf("revision %d, %s", c.Revision, etcd.Count(c.Keys, "key")))
 	}
-	verdict := c.record.Verdict
-	switch verdict {
-	case verify.Damaged:
-		viewRebuild(s, c.Rebuild, verdict, flags)
+	code := c.record.Verdict
+	switch code {
+	case verdict.Damaged:
+		viewRebuild(s, c.Rebuild, code, flags)
 		s.Result(render.Bad, "damaged", "the member of "+c.Path+" may have lost data; keep an earlier backup")
 		cli.ViewWarnings(s, c.Warnings)
-	case verify.Failed:
-		viewRebuild(s, c.Rebuild, verdict, flags)
+	case verdict.Failed:
+		viewRebuild(s, c.Rebuild, code, flags)
 		s.Result(render.Bad, "failed", "only a part of "+c.Path+" can be restored")
 		cli.ViewWarnings(s, c.Warnings)
 	default:
@@ -64,8 +65,8 @@ func (c checkedSnapshot) view(s *render.Screen, flags command.Flags) {
 		if !c.record.Compared.Checksums {
 			what = " has no checksum, but can be restored, with "
 		}
-		s.Result(render.Good, okOr("intact", verdict), c.Path+what+s.Count(c.Keys, "key"))
+		s.Result(render.Good, okOr("intact", code), c.Path+what+s.Count(c.Keys, "key"))
 		cli.ViewWarnings(s, c.Warnings)
-		viewRebuild(s, c.Rebuild, verdict, flags)
+		viewRebuild(s, c.Rebuild, code, flags)
 	}
 }

@@ -33,7 +33,8 @@ func (l rebuildLab) run(line string, exit int, says ...string) {
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "@", l.dir)
 	}
-	code := s.Execute(l.t.Context(), cli.NewRoot(s, NewBackupCommand(s), NewVerifyCommand(s)), args)
+	root := cli.NewRoot(s, NewBackupCommand(s), NewVerifyCommand(s), NewBackupsCommand(s), NewPruneCommand(s), NewCopyCommand(s))
+	code := s.Execute(l.t.Context(), root, args)
 	printed := errOut.String() + out.String()
 	l.t.Logf("$ %s\n%s", line, printed)
 	if code != exit {

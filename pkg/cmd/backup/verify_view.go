@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verify"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -33,8 +34,8 @@ type checked struct {
 }
 
 // okOr returns the word for a part that is in order. Only a run whose verdict is ok says "ok".
-func okOr(word string, verdict verify.Verdict) string {
-	if verdict == verify.OK {
+func okOr(word string, code verdict.Code) string {
+	if code == verdict.OK {
 		return "ok"
 	}
 	return word
@@ -51,35 +52,39 @@ func (c checked) view(s *render.Screen) {
 	} else {
 		c.viewTotals(s)
 	}
-	verdict := c.whole.Verdict
-	byAge := verdict == verify.Verdict(c.whole.Freshness.State)
-	if c.HasBase && !byAge {
-		viewFreshness(s, c.whole, c.flags, c.ofAgent)
+	code := c.whole.Verdict
+	if code == verdict.Lost && !s.Wide { // what was read follows from it
+		c.whole.view(s, c.flags, c.ofAgent)
+		return
+	}
+	others := c.whole // the rows below show what the reading has found
+	others.Findings = slices.DeleteFunc(slices.Clone(others.Findings), func(f verdict.Finding) bool { return f.Read })
+	decides := len(others.Findings) > 0 && others.Findings[0].Code == code
+	if c.HasBase && !decides {
+		viewFindings(s, others.Findings)
 	}
 	if c.endsWithRebuild() {
 		c.viewStates(s)
-		viewRebuild(s, c.Rebuild, verdict, c.flags)
+		viewRebuild(s, c.Rebuild, code, c.flags)
 	} else {
-		viewRebuild(s, c.Rebuild, verdict, c.flags)
+		viewRebuild(s, c.Rebuild, code, c.flags)
 		c.viewStates(s)
 	}
 	switch {
-	case byAge:
-		viewFreshness(s, c.whole, c.flags, c.ofAgent)
+	case decides:
+		others.view(s, c.flags, c.ofAgent)
 	case c.unlisted != nil:
 		s.Result(render.Bad, "damaged", "a timeline can't be listed, so it was not read")
-	case verdict == verify.Failed && !c.HasBase:
-		s.Result(render.Bad, "failed", "there is no full backup to check")
-	case c.Verdict == verify.Failed:
-		s.Result(render.Bad, string(verdict), "the newest data can't be read")
-	case verdict == verify.Failed:
-		s.Result(render.Bad, "failed", "not everything could be checked")
+	case code == verdict.Failed:
+		s.Result(render.Bad, "failed", cmp.Or(c.Reading.Failure, "not everything could be checked"))
+	case slices.ContainsFunc(c.Timelines, func(t verify.Timeline) bool { return len(t.Faults) > t.OtherKey }):
+		cli.ViewFix(s, c.whole.Findings[0].Fix.With(c.flags))
 	}
 }
 
 // endsWithRebuild reports whether the verdict on a rebuild matters more than the verdict on the data.
 func (c checked) endsWithRebuild() bool {
-	if slices.ContainsFunc(c.Timelines, verify.Timeline.IsDamaged) || c.Verdict == verify.NotVerified {
+	if slices.ContainsFunc(c.Timelines, verify.Timeline.IsDamaged) || c.Reading.LacksKey {
 		return false
 	}
 	return rebuildState(c.Rebuild).isFinding()
@@ -160,7 +165,7 @@ func (c checked) viewStates(s *render.Screen) {
 		}
 	}
 	what, how := "the archive", " is complete, "
-	faulty := slices.Contains([]verify.Verdict{verify.Damaged, verify.NotVerified, verify.Failed}, c.whole.Verdict)
+	faulty := slices.Contains([]verdict.Code{verdict.Damaged, verdict.NotVerified, verdict.Failed}, c.whole.Verdict)
 	switch {
 	case c.timeline != "":
 		what = "timeline " + c.timeline
@@ -232,6 +237,6 @@ func viewFaults(s *render.Screen, t verify.Timeline) {
 		s.Note("and "+s.Number(int64(left))+" more; -o wide shows all", render.Dim)
 	}
 	if t.OtherKey > 0 {
-		s.Next("Fix", "repeat --identity for each key that the archive has had; what none of them opens is damaged")
+		s.Next("Fix", "repeat --identity for each key that the archive has had")
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
@@ -210,9 +211,21 @@ func (f *ArchiveFlags) Archived(ctx context.Context, s *Session, c *connect.Clus
 		return unread(err)
 	}
 	defer func() { _ = a.Close() }() // it was only read
-	found, err := collect.Archive(ctx, a.Archive)
+	found, err := collect.Archive(ctx, a.Archive, identityOf(ctx, c, a.ID()))
 	if err != nil {
 		return unread(err)
 	}
 	return health.Known(found)
+}
+
+// identityOf returns the cluster whose backups an archive should have, as far as etcd shows it. An etcd for events shows nothing.
+func identityOf(ctx context.Context, c *connect.Cluster, archive store.ArchiveID) store.Identity {
+	var sources []etcd.Source
+	for _, m := range c.Members {
+		if m.Err == nil && archive.Etcd == "main" {
+			sources = append(sources, m.Source)
+		}
+	}
+	id, _ := backup.Identify(ctx, sources, "") // other checks report members that don't answer
+	return store.Identity{KubeSystemUID: id.KubeSystemUID}
 }

@@ -64,7 +64,7 @@ var lessUsed = []string{
 	"disk-speed", "flush", "from", "healthy-within", "initial-cluster", "initial-cluster-token", "keep-all", "keep-hourly", "keep-last",
 	"keep-monthly", "keep-weekly", "max-pause", "max-size", "metrics", "min-fragmentation", "min-free", "min-quota-usage", "no-encryption",
 	"overrule", "rate", "scratch-dir", "settle", "sign", "sign-key", "sign-key-from", "spool-max", "target-version", "timeline", "trusted-writer",
-	"agent-port", "copy-credentials", "drop-recipient", "node", "prove-every", "shared-folder", "skip-store-check",
+	"agent-port", "copy-credentials", "drop-recipient", "drop-rule", "node", "prove-every", "shared-folder", "skip-store-check",
 	"etcd-prefix", "from-wal-dir", "program",
 	"store-ca", "helper-image", "into", "port", "recursive",
 	"cri-socket", "node-address", "node-name",

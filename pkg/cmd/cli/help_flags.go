@@ -52,7 +52,7 @@ type family struct{ home, flags string }
 // families are only named in a help that would be too long, beginning with the first.
 var families = []family{
 	{"defrag", "disk-speed min-fragmentation min-free min-quota-usage settle"},
-	{"prune", "keep-daily keep-hourly keep-last keep-monthly keep-weekly max-size"},
+	{"prune", "drop-rule keep-daily keep-hourly keep-last keep-monthly keep-weekly max-size"},
 	{"verify", "archive-name scratch-dir store-ca timeline trusted-writer"},
 	{"restore", "from-data-dir from-wal-dir to-revision"},
 	{"backup", "every flush keep-all metrics no-encryption rate recipient spool-max"},

@@ -79,7 +79,8 @@ func (s *Session) explainLoss(ctx context.Context, err error, f Fault) Fault {
 		began, before, unknown := a.FindLoss(ctx, damaged)
 		switch {
 		case !began.IsZero():
-			if gone && !has[*source.NoTimelineError](err) { // its hints are for an archive that never existed
+			nothingLeft := gone || has[*source.NoBaseError](err)
+			if nothingLeft && !has[*source.NoTimelineError](err) { // its hints are for an archive that never existed, or can be repaired
 				f.Hints = nil
 			}
 			f.Message = strings.TrimPrefix(fmt.Sprintf("%s\nbackups were deleted or overwritten from %s on, and the bucket has their old versions",
@@ -91,6 +92,19 @@ func (s *Session) explainLoss(ctx context.Context, err error, f Fault) Fault {
 		}
 	}
 	return f
+}
+
+// FindVersions adds to a survey what the bucket's old versions show. If they show a loss, the command's verdict
+// says so, and its error doesn't say it again.
+func (s *Session) FindVersions(ctx context.Context, survey *store.Survey) {
+	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, lossLimit))
+	defer cancel()
+	if len(s.opened.list) > 0 && !survey.IsSound() { // a folder has none
+		s.Stepf("looking for old versions in the bucket")
+	}
+	if err := survey.FindVersions(ctx); err == nil && !survey.IsSound() || !survey.Lost.Versions.Began.IsZero() {
+		s.opened.list = nil
+	}
 }
 
 // waysBefore returns the command that reads an archive at the location that it had before a loss.

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -40,6 +41,15 @@ func BackupWord(b agent.Backup) (string, render.Tone) {
 	return string(b.State), render.Bad
 }
 
+// VerdictWord returns the word for a finding on a screen.
+func VerdictWord(code verdict.Code) string {
+	words := map[verdict.Code]string{
+		verdict.WrongClock: "wrong clock", verdict.OtherCluster: "other cluster", verdict.NotVerified: "not verified",
+		verdict.TwoHistories: "two histories", verdict.WrongKeys: "wrong keys", verdict.NoRebuild: "no rebuild",
+	}
+	return cmp.Or(words[code], string(code))
+}
+
 // BackupState returns that word as a cell, and a sentence about it.
 func BackupState(s *render.Screen, b agent.Backup) (state render.Cell, summary string) {
 	return s.State(BackupWord(b)), BackupSummary(b)
@@ -61,7 +71,12 @@ func BackupSummary(b agent.Backup) string {
 			return "no agent writes"
 		}
 		return "no agent writes; stored at least " + stored
+	case agent.Lost:
+		return "backups are missing from " + command.Quote(b.Archive)
 	case agent.Damaged:
+		if !b.Proofs.Failing() {
+			return "objects in " + command.Quote(b.Archive) + " are damaged"
+		}
 		return "the proof of " + command.Quote(b.Archive) + " failed " + Ago(b.Proofs.Failed.Age)
 	case agent.Late:
 		if b.Stored != nil {
@@ -85,7 +100,11 @@ func BackupFix(b agent.Backup) command.Text {
 		return FilesFix(b)
 	case b.State == agent.None:
 		return command.Textf("start the continuous backup: %s", InstallAgent)
-	case b.Proofs.Failed != nil && b.Proofs.Failed.Age < agent.FailureShown && b.State != agent.Late:
+	case b.State == agent.Lost:
+		return command.Textf("see what is lost, and how to get it back: %s", onArchive(b, "backups"))
+	case b.State == agent.Damaged && !b.Proofs.Failing():
+		return command.Textf("see what is intact: %s", onArchive(b, "verify"))
+	case b.Proofs.Failed != nil && b.Proofs.Failed.Age < verdict.FailureShown && b.State != agent.Late:
 		return command.Textf("a new full backup follows by itself; find out what else is damaged: %s", onArchive(b, "verify"))
 	case len(b.Agents) == 0 && b.Name != "":
 		return command.Textf("see why: kubectl describe daemonset -n %s %s", command.Quote(b.Namespace), command.Quote(b.Name))
@@ -97,6 +116,12 @@ func BackupFix(b agent.Backup) command.Text {
 		return command.Textf("give this cluster an archive of its own: %s", command.New(command.Kubernetes, "agent", "install", "--archive-name", "ARCHIVE-NAME"))
 	case slices.ContainsFunc(b.Agents, func(a agent.Agent) bool { return a.Report != nil && a.Report.OtherWriter != "" }):
 		return command.Textf("uninstall the agents of the copy, or give them another --archive-name; it takes up to 10 minutes until that shows")
+	case b.Verdict.Fails() && b.Verdict.Code == verdict.TwoHistories:
+		return command.Textf("if this is a restore test, uninstall its agents; otherwise see which history is which: %s", onArchive(b, "backups"))
+	case b.Verdict.Code == verdict.WrongKeys:
+		return command.Textf("install the agents again, which names the key and the flag for it: %s", command.New(command.Kubernetes, "agent", "install"))
+	case b.Verdict.Code == verdict.Unproven:
+		return command.Textf("run the proof now: %s", command.New(command.Kubernetes, "agent", "status", "--prove"))
 	case b.Name == "":
 		if i := slices.IndexFunc(b.Agents, func(a agent.Agent) bool { return a.Silent != "" }); i >= 0 {
 			return command.Textf("find out on %s why the agent's process hangs; this shows its ID: ss -ltnp sport = :%d", b.Agents[i].Node, agent.DefaultPort)
@@ -104,7 +129,7 @@ func BackupFix(b agent.Backup) command.Text {
 		return command.Text{}
 	}
 	a, writes := b.Writer()
-	if writes && b.State == agent.Degraded && a.Report.GapAge != nil && *a.Report.GapAge < agent.FailureShown {
+	if writes && b.State == agent.Degraded && a.Report.GapAge != nil && *a.Report.GapAge < verdict.FailureShown {
 		return command.Textf("see which moments are missing: %s", onArchive(b, "backups"))
 	}
 	i := troubled

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -42,6 +43,9 @@ func (c clusterStatus) backupFinding(jobs []health.BackupJob) (reason string, fi
 		if b.State == agent.Unknown {
 			return "the backup's agent doesn't answer", cli.BackupFix(b)
 		}
+		if b.State == agent.Degraded {
+			return "the backup can't be relied on: " + b.Verdict.Why(), cli.BackupFix(b)
+		}
 		return "the backup is " + string(b.State), cli.BackupFix(b)
 	}
 	if i := slices.IndexFunc(c.Backups, func(b agent.Backup) bool { return !cli.NewNodeFix(b).IsZero() }); i >= 0 {
@@ -61,7 +65,7 @@ func (c clusterStatus) backupFinding(jobs []health.BackupJob) (reason string, fi
 	case slices.ContainsFunc(others, func(v store.Freshness) bool { return v.State == store.BackupOnTime }):
 		return "", fix
 	case len(others) > 0:
-		return "the scheduled backup is not on time: " + cli.Lateness(others[0]),
+		return "the scheduled backup is not on time: " + verdict.Lateness(others[0]),
 			command.Textf("see why: %s", command.New(command.Cluster, "health", "--check", "H57"))
 	case len(c.Backups) > 0:
 		return noBackup, cli.BackupFix(c.Backups[0])

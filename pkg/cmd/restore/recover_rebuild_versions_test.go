@@ -44,6 +44,8 @@ type attackedSite struct {
 	key           *age.X25519Identity
 	signer        ed25519.PrivateKey
 	dir, location string
+	scratch       string // the writer's
+	wiped         bool
 }
 
 const (
@@ -53,7 +55,7 @@ const (
 
 func newAttackedSite(t *testing.T) *attackedSite {
 	t.Setenv("KUBECONFIG", needs.Missing(t))
-	s := &attackedSite{t: t, dir: t.TempDir(), etcd: etcdtest.StartServer(t), cluster: fittingtest.New(t)}
+	s := &attackedSite{t: t, dir: t.TempDir(), scratch: t.TempDir(), etcd: etcdtest.StartServer(t), cluster: fittingtest.New(t)}
 	s.server, s.versions = s3.StartVersioned(t, time.Now().Add(-20*time.Hour).Truncate(time.Second))
 	s.server.Login(t)
 	s.location = s.server.Endpoint + "/" + s.server.Bucket + "/etcd"
@@ -138,10 +140,15 @@ func (s *attackedSite) backUp(signed bool) string {
 	put, err := s.etcd.Client.Put(s.t.Context(), "a", "b")
 	s.must(err)
 	line := "backup --archive @ --archive-name c --recipient " + s.key.Recipient().String() + " --endpoints http://" + s.etcd.Etcd.Clients[0].Addr().String()
+	line += " --scratch-dir " + s.scratch
 	if signed {
 		line += " --sign-key DIR/signer"
 	}
-	s.run(line, 0)
+	if s.wiped {
+		s.run(line, cli.ExitError, "the backup is stored, but")
+	} else {
+		s.run(line, 0)
+	}
 	return fmt.Sprintf(`"revision": %d`, put.Header.Revision)
 }
 
@@ -160,6 +167,7 @@ func (s *attackedSite) storeFiles(node string, c *fittingtest.Cluster, signer ed
 func (s *attackedSite) wipe(content []byte) string {
 	at := s.versions.Pass(2 * time.Hour)
 	s.versions.Wipe(s.t, s.server.Bucket, content)
+	s.wiped = true
 	return at.UTC().Format(time.RFC3339)
 }
 
@@ -195,7 +203,7 @@ func TestRebuildTakesDeletedNodeFiles(t *testing.T) {
 	s.run(planRebuild, 0, "those of node0", oldVersion+"; deleted or overwritten at "+deleted, "it is not signed")
 	s.run(planRebuild+" -o json", 0, newest, `"removed": "`+deleted)
 	s.export(cli.ExitError, "the files of node0", oldVersion, "it is not signed")
-	s.run("verify @ --deep --late-after never --identity DIR/key --scratch-dir DIR -o json", 0, `"possible": false`)
+	s.run("verify @ --deep --late-after never --identity DIR/key --scratch-dir DIR -o json", cli.ExitDamaged, `"possible": false`, `"verdict": "lost"`)
 
 	s.versions.Deny("versions")
 	s.run(planRebuild, cli.ExitGivenUp, "may have old versions", "s3:ListBucketVersions", "--node-files FILE")
@@ -262,7 +270,7 @@ func TestRebuildFromABucketWithoutData(t *testing.T) {
 		exit    int
 	}{{[]byte("garbage"), cli.ExitDamaged}, {nil, cli.ExitError}} {
 		s.wipe(attack.content)
-		way := s.firstCommand(s.run(planRebuild+" --latest", attack.exit, "the bucket has their old versions"))
+		way := s.firstCommand(s.run(planRebuild+" --latest", attack.exit, "the bucket has their old versions", "NOT see what is damaged"))
 		s.run(way, 0, "those of node0", "NOT not reached the archive", "NOT later state")
 		s.run(way+" -o json", 0, newest)
 	}
@@ -283,4 +291,38 @@ func TestRebuildAsOfNamesTheLaterState(t *testing.T) {
 	s.wipe(nil)
 	s.backUp(false) // that needs only the keys to the bucket
 	s.run(planRebuild+before, 0, "NOT later state", "NOT not reached the archive")
+}
+
+func TestLatestRefusesAfterTheNewestBackupWasDeleted(t *testing.T) {
+	s := newAttackedSite(t)
+	bucket, err := store.OpenBucket(t.Context(), s.location, true)
+	s.must(err)
+	defer func() { s.must(bucket.Close()) }()
+	newest := s.backUp(true)
+	s.run(planRebuild+" --latest -o json", 0, newest)
+
+	a, err := store.NewArchive(bucket, store.ArchiveID{Name: "c", Etcd: "main"}, store.Keys{})
+	s.must(err)
+	survey, err := a.Survey(t.Context())
+	s.must(err)
+	id := survey.Timelines[0].Timeline.ID
+	objects, err := filepath.Glob(filepath.Join(s.server.Dir, s.server.Bucket, "etcd/c/main", string(id), "base-*"))
+	s.must(err)
+	s.versions.Pass(time.Minute)
+	for _, object := range objects[len(objects)-2:] {
+		s.must(bucket.Delete(t.Context(), "c/main/"+string(id)+"/"+filepath.Base(object)))
+	}
+	s.run(planRebuild+" --latest", cli.ExitDamaged, "--to-revision")
+}
+
+// The writer may not list the versions, and has no copy of the inventory. A reader who may list them still finds the wipe.
+func TestAWipeThatTheWriterCannotSee(t *testing.T) {
+	s := newAttackedSite(t)
+	s.wipe(nil)
+	s.versions.Deny("versions")
+	s.wiped = false
+	s.scratch = t.TempDir()
+	s.backUp(true)
+	s.versions.Deny()
+	s.run("verify @ --late-after never -o json", cli.ExitDamaged, `"verdict": "lost"`)
 }

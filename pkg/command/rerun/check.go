@@ -14,6 +14,7 @@ const (
 	WrongChecksum Check = "wrong-checksum"
 	DamagedData   Check = "damaged-data"
 	Unprotected   Check = "unprotected"
+	ArchiveKeys   Check = "archive-keys"
 	Owner         Check = "owner"
 )
 

@@ -37,7 +37,7 @@ func Agents(backups []agent.Backup, describe func(agent.Backup) (text string, fi
 		if b.Stored != nil {
 			one.Age = b.Stored.Age
 		}
-		one.Archive, one.Works, one.Keys = b.Archive, works(b.State), keysOf(b.NodeFiles)
+		one.Archive, one.Works, one.Keys = b.Archive, works(b), keysOf(b.NodeFiles)
 		one.Unproven, one.ProofOff, one.Disagree = b.Proofs.Passed == nil, b.Proofs.Off, sawDifference(b)
 		one.Text, one.Fix = describe(b)
 		found = append(found, one)
@@ -45,11 +45,12 @@ func Agents(backups []agent.Backup, describe func(agent.Backup) (text string, fi
 	return found
 }
 
-func works(state agent.State) health.Answer {
-	switch state {
-	case agent.Good, agent.Degraded:
+func works(b agent.Backup) health.Answer {
+	switch {
+	case b.Verdict.Fails():
+	case b.State == agent.Good, b.State == agent.Degraded:
 		return health.Yes
-	case agent.Unknown:
+	case b.State == agent.Unknown:
 		return health.NotKnown
 	}
 	return health.No
@@ -81,7 +82,7 @@ func agentLevel(b agent.Backup) health.Level {
 	switch {
 	case b.State == agent.Good:
 		return health.OK
-	case b.State == agent.Damaged, isFarBehind(b):
+	case b.State == agent.Damaged, b.State == agent.Lost, isFarBehind(b), b.State == agent.Degraded && b.Verdict.Fails():
 		return health.Critical
 	case b.State == agent.Unknown && !InDoubt(b):
 		return health.Unmeasured
@@ -92,7 +93,8 @@ func agentLevel(b agent.Backup) health.Level {
 // InDoubt reports whether a backup is installed, and fails or has an agent that doesn't answer.
 func InDoubt(b agent.Backup) bool {
 	silent := func(a agent.Agent) bool { return a.Silent != "" }
-	return b.State.Fails() || b.State == agent.Unknown && slices.ContainsFunc(b.Agents, silent)
+	unasked := b.State == agent.Unknown && slices.ContainsFunc(b.Agents, silent)
+	return b.State.Fails() || b.Verdict.Fails() || unasked
 }
 
 // isFarBehind reports whether a writer's backup is critically late. A standby may not know how far the last writer got.

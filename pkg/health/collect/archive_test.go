@@ -58,7 +58,7 @@ func TestSignedArchive(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, keys := range map[time.Time]store.Keys{start: {Trusted: []ed25519.PublicKey{public}}, now: {}} {
-		if found, err := Archive(t.Context(), open(keys)); err != nil || !found.LastCapture.Equal(want) || !found.LastBase.Equal(want) {
+		if found, err := Archive(t.Context(), open(keys), store.Identity{}); err != nil || !found.LastCapture.Equal(want) || !found.LastBase.Equal(want) {
 			t.Errorf("with %d trusted writers: %+v, %v; want %s", len(keys.Trusted), found, err, want)
 		}
 	}
@@ -67,7 +67,7 @@ func TestSignedArchive(t *testing.T) {
 	if err := errors.Join(os.Mkdir(damaged, 0o700), os.WriteFile(filepath.Join(damaged, "timeline.json"), []byte("junk"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if found, err := Archive(t.Context(), anybody); err != nil || !found.LastCapture.Equal(now) || found.Location != anybody.Location() {
+	if found, err := Archive(t.Context(), anybody, store.Identity{}); err != nil || !found.LastCapture.Equal(now) || found.Location != anybody.Location() {
 		t.Errorf("beside a damaged timeline: %+v, %v, want %s", found, err, now)
 	}
 }

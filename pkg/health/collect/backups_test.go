@@ -1,6 +1,7 @@
 package collect
 
 import (
+	"reflect"
 	"testing"
 	"time"
 
@@ -28,7 +29,7 @@ func TestNewestBackup(t *testing.T) {
 		{"a failed proof and an archive", agent.Damaged, from("archive", time.Hour), from("archive", time.Hour)},
 	} {
 		backup := agent.Backup{State: test.state, Archive: "agent", Stored: &agent.Stored{Age: time.Minute}, Reasons: []string{"why"}}
-		if got := NewestBackup(test.archive, []agent.Backup{backup}, now); got != test.want {
+		if got := NewestBackup(test.archive, []agent.Backup{backup}, now); !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%s: got %+v, want %+v", test.name, got, test.want)
 		}
 	}

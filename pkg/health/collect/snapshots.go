@@ -81,3 +81,10 @@ func orSnapshots(backup health.Fact[health.Archive], own health.Fact[source.Nati
 	}
 	return backup
 }
+
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

@@ -4,15 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
-
-// stillWrites is how far the end of a timeline may be behind while its writer runs. An idle one writes once a minute.
-const stillWrites = 90 * time.Second
 
 // at returns the timeline that a moment means. If none has the moment, it returns the nearest, whose plan says what is
 // missing.
@@ -61,13 +57,13 @@ func (l *lineage) newest() (*store.Contents, error) {
 		follows, ahead := i > slices.Index(l.all, end), ended(c).Sub(until)
 		switch why := l.aside[c]; {
 		case why == "":
-			if c != end && slices.Contains(l.line, c) && ended(c).Sub(began(end)) > stillWrites && restored(c, end) {
+			if c != end && slices.Contains(l.line, c) && ended(c).Sub(began(end)) > store.StillWrites && restored(c, end) {
 				l.spec.warn(warning.Advisory(warning.State, "timeline %s is the newest, but the etcd before it went on until %s, or a clock was wrong; to read that one, "+
 					"add --timeline %s", end.Timeline.ID, stamp(ended(c)), c.Timeline.ID))
 			}
-		case why != givenUp && why != unplaced && (ahead > stillWrites || follows && why != copied && !copies[c.Timeline.ID]):
+		case why != givenUp && why != unplaced && (ahead > store.StillWrites || follows && why != copied && !copies[c.Timeline.ID]):
 			rivals = append(rivals, c)
-		case follows || ahead > -stillWrites && why == copied:
+		case follows || ahead > -store.StillWrites && why == copied:
 			passed = append(passed, c)
 		}
 	}

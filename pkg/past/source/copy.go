@@ -15,6 +15,7 @@ type Copying struct {
 
 	target  Spec
 	sources []*Opened
+	bucket  *store.Bucket // of the copies, once they run
 }
 
 // PlanCopy compares each archive that fits s.Archive with its copy in another location, and writes nothing. The caller closes
@@ -109,17 +110,16 @@ func (c *Copying) add(ctx context.Context, s Spec, to *store.Bucket, o store.Cop
 
 // Run makes the copies, one after the other. progress gets how many of all missing bytes are done.
 func (c *Copying) Run(ctx context.Context, progress func(done, total int64)) (err error) {
-	bucket, err := CreateBucket(ctx, c.target)
+	c.bucket, err = CreateBucket(ctx, c.target)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, bucket.Close()) }()
 	var before, total int64
 	for _, one := range c.Copies {
 		total += one.Report.Missing.Bytes
 	}
 	for _, one := range c.Copies {
-		if err := one.Run(ctx, bucket, func(done int64) { progress(before+done, total) }); err != nil {
+		if err := one.Run(ctx, c.bucket, func(done int64) { progress(before+done, total) }); err != nil {
 			return err
 		}
 		before += one.Report.Missing.Bytes
@@ -127,8 +127,11 @@ func (c *Copying) Run(ctx context.Context, progress func(done, total int64)) (er
 	return nil
 }
 
-// Close closes the connections to the source.
+// Close closes the connections to the source and to the copies.
 func (c *Copying) Close() (err error) {
+	if c.bucket != nil {
+		err = c.bucket.Close()
+	}
 	for _, from := range c.sources {
 		err = errors.Join(err, from.Close())
 	}

@@ -29,7 +29,7 @@ type End struct {
 // Contradicts reports whether e has the higher revision, but ended earlier. Then a clock was wrong, or a restore has
 // lowered the revisions in between, so it is not known which data is newer.
 func (e End) Contradicts(other End) bool {
-	return e.Revision > other.Revision && !e.Time.IsZero() && other.Time.Sub(e.Time) > stillWrites
+	return e.Revision > other.Revision && !e.Time.IsZero() && other.Time.Sub(e.Time) > store.StillWrites
 }
 
 // Known is an archive that something names, and what its listing shows. That needs no private key.
@@ -117,7 +117,7 @@ func (s Spec) newestLocation(ctx context.Context, last Candidate) (Candidate, er
 	best := slices.MaxFunc(all, func(a, b Known) int {
 		return cmp.Or(cmp.Compare(a.End.Revision, b.End.Revision), a.End.Time.Compare(b.End.Time))
 	})
-	written := time.Since(best.End.Time).Abs() < stillWrites // no other one can be much newer
+	written := time.Since(best.End.Time).Abs() < store.StillWrites // no other one can be much newer
 	for _, k := range all {
 		why := ""
 		switch {

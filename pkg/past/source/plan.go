@@ -41,7 +41,7 @@ func PlanArchive(ctx context.Context, s Spec, m Moment) (*Plan, error) {
 	}
 	a := t.spec
 	p := &Plan{Archive: t.Archive, Asked: m.at, spec: s, timeline: t}
-	if err = a.checkNewest(ctx, t.contents, m); err == nil {
+	if err = t.checkNewest(ctx, m); err == nil {
 		p.ArchivePlan, p.kept, err = a.planIn(ctx, t, m)
 	}
 	if clocks, ok := errors.AsType[*restore.ClocksError](err); ok {

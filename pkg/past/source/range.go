@@ -131,7 +131,7 @@ type rangePlan struct {
 // planRange plans how to read a timeline between two moments. Without a start, the range is at least as long as usual.
 func (t *timeline) planRange(ctx context.Context, from, to Moment, usual time.Duration) (*rangePlan, error) {
 	plan, err := restore.PlanArchive(ctx, t.Archive, t.contents, to.when())
-	if err = errors.Join(err, t.spec.checkNewest(ctx, t.contents, to)); err != nil {
+	if err = errors.Join(err, t.checkNewest(ctx, to)); err != nil {
 		return nil, err
 	}
 	r := &rangePlan{first: from.revision, end: plan.Chain.Base.Time}

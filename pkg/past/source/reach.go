@@ -89,7 +89,7 @@ func (s Spec) asStart(from Moment) Moment {
 // checkEnd returns an [*endsError] for a time that is later than a running writer can be behind.
 func (l *lineage) checkEnd(at time.Time) error {
 	last, end := l.end().Latest()
-	if at.Sub(ended(l.end())) <= stillWrites || at.Sub(end) <= stillWrites {
+	if at.Sub(ended(l.end())) <= store.StillWrites || at.Sub(end) <= store.StillWrites {
 		return nil
 	}
 	return &endsError{Backup: "the archive", Asked: at, End: end, Last: int64(last)}
@@ -155,7 +155,7 @@ func (l *lineage) checkChanges(ctx context.Context, parts []part, from, to Momen
 	switch {
 	case begins == nil:
 		return nil, nil
-	case to.revision > 0 && to.revision < begins.First, to.hasTime() && begins.Time.Sub(to.at) > stillWrites:
+	case to.revision > 0 && to.revision < begins.First, to.hasTime() && begins.Time.Sub(to.at) > store.StillWrites:
 		return nil, begins
 	case from == AtRevision(1), young && !l.ranAt(ctx, from):
 		l.spec.warn(warning.Note(warning.Scope, "%v, so earlier ones are not shown", begins))

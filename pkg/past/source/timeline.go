@@ -144,11 +144,23 @@ func (l *lineage) checkDamage(ctx context.Context, chosen *store.Contents) error
 
 // checkNewest warns if the newest state that can be restored is not the newest that the archive knows of. It refuses
 // [Latest] if that state was lost.
-func (a archive) checkNewest(ctx context.Context, c *store.Contents, m Moment) error {
-	trace, found := beyond(ctx, c)
+func (t *timeline) checkNewest(ctx context.Context, m Moment) error {
+	a, c := t.spec, t.contents
 	latest, _ := c.Latest()
+	if !m.when().Latest || latest == 0 {
+		return nil
+	}
+	trace, found := beyond(ctx, c)
+	if !trace.Lost {
+		switch lost, known, err := t.LostAfter(ctx, c, a.Archive.Timeline != ""); {
+		case err != nil:
+			a.warn(warning.Advisory(warning.Detour, "it is not known whether newer backups were deleted: %v", err))
+		case known:
+			trace, found = lost, true
+		}
+	}
 	switch {
-	case !m.when().Latest || !found || latest == 0:
+	case !found:
 	case trace.Lost && m.latest:
 		return &LostStateError{Trace: trace, Readable: latest}
 	case trace.Lost:
