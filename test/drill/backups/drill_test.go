@@ -24,7 +24,13 @@ func TestBackups(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Fatal("the drill mounts its share, so it needs root")
 	}
-	seeds := []uint64{6, 8, 5007} // files of five nodes, cron with an archive, and --follow
+	seeds := []uint64{
+		6, 8, 5007, // files of five nodes, cron with an archive, and --follow
+		21,    // a copy of an archive that was wiped
+		20053, // one of two writers' segments is overwritten
+		20058, // a drill cluster's timeline loses its document
+		20085, // a damaged member has the changes of a pause
+	}
 	if *from == 0 {
 		*from = 1000 + rand.Uint64N(1e9)
 	}
@@ -42,30 +48,57 @@ func TestBackups(t *testing.T) {
 // drill plays the story in the past, so that the commands that read can have the real clock.
 func (s *site) drill() {
 	s.t.Log(s.story)
-	at := time.Date(2025, time.March, 1+s.dice.IntN(7), 2, 30, 0, 0, time.UTC)
-	for _, e := range s.events {
-		s.t.Logf("--- %s: %s", at.Format(time.DateTime), e)
-		s.play(e, at)
+	first := time.Date(2025, time.March, 1+s.dice.IntN(7), 2, 30, 0, 0, time.UTC)
+	for i, e := range s.events {
+		s.at = first.Add(time.Duration(i) * s.period)
+		s.t.Logf("--- %s: %s", s.at.Format(time.DateTime), e)
+		s.play(e, s.at)
 		s.checkSecrecy()
-		at = at.Add(s.period)
 	}
 	s.checkListed()
 	s.checkSecrecy()
+	undo := s.saveStore()
 	s.checkHarm()
+	undo()
+	s.playDeeds()
+	s.checkSecrecy()
+}
+
+// saveStore returns a function that puts the store's files back as they are now.
+func (s *site) saveStore() (undo func()) {
+	contents, times := map[string][]byte{}, map[string]time.Time{}
+	for _, path := range filesIn(s.share) {
+		contents[path], times[path] = s.read(path), s.timeOf(path)
+	}
+	return func() {
+		s.remove(filesIn(s.share)...)
+		for path, content := range contents {
+			must(s.t, os.WriteFile(path, content, 0o600))
+			must(s.t, os.Chtimes(path, time.Time{}, times[path]))
+		}
+	}
 }
 
 func (s *site) jobArgs() []string {
-	args := append([]string{"backup", "--endpoints", s.etcd.Endpoints()[0]}, s.flags()...)
+	if s.job == follow {
+		return append(s.onceArgs(), "--follow", "--flush", "1s")
+	}
+	return s.onceArgs()
+}
+
+// onceArgs are for one full backup.
+func (s *site) onceArgs() []string {
+	args := append([]string{"backup", "--endpoints", s.endpoints}, s.given.flags()...)
 	if s.archive {
 		args = append(args, "--archive", s.location, "--archive-name", "prod")
 	}
-	if s.job == follow {
-		args = append(args, "--follow", "--flush", "1s")
+	if !s.encrypted {
+		return append(args, "--no-encryption")
 	}
-	if s.encrypted {
-		return append(args, "--recipient", s.key.Recipient().String())
+	for _, k := range s.recipients {
+		args = append(args, "--recipient", k.Recipient().String())
 	}
-	return append(args, "--no-encryption")
+	return args
 }
 
 // play runs the jobs of one round.
@@ -78,10 +111,11 @@ func (s *site) play(e event, at time.Time) {
 		must(s.t, err)
 	}
 	s.away.Store(e == away)
-	offset, before := time.Until(at), filesIn(s.share)
+	s.offset = time.Until(at)
+	before := filesIn(s.share)
 	var jobs []process
 	for range s.nodes {
-		jobs = append(jobs, s.start(offset, s.jobArgs()...))
+		jobs = append(jobs, s.start(s.offset, s.jobArgs()...))
 	}
 	if e == read && s.archive {
 		s.checkIntact()
@@ -105,7 +139,7 @@ func (s *site) play(e event, at time.Time) {
 		}
 	}
 	s.await("the bucket has the last uploads of killed jobs", func() bool { return s.connections.Load() == 0 })
-	s.backdate(offset)
+	s.backdate(s.offset)
 	s.checkStore(at, e != killed && e != away)
 }
 
@@ -136,7 +170,12 @@ func (s *site) accompany(jobs []process, e event, at time.Time) {
 		signalAll(jobs, syscall.SIGUSR2)
 	}
 	s.work()
-	s.await("the changes are stored", all(fmt.Sprintf(`(segment|base|nothing after) +(revision|revisions \d+ to) %d\b`, s.revision)))
+	s.await("the changes are stored", all(s.stored().String()))
+}
+
+// stored matches the line in which --follow says that it has stored etcd's last change.
+func (s *site) stored() *regexp.Regexp {
+	return regexp.MustCompile(fmt.Sprintf(`(segment|base|nothing after) +(revision|revisions \d+ to) %d\b`, s.revision))
 }
 
 func signalAll(jobs []process, signal syscall.Signal) {

@@ -1,10 +1,13 @@
 // Package backups is the drill of a backup's life. A seed chooses cron or --follow, files or an archive, the rules, how many
-// nodes run the job at once, and on which days the store is away or a job is killed. There are four rules:
+// nodes run the job at once, and on which days the store is away or a job is killed. Then it chooses some deeds, such
+// as a reinstall or a wipe. There are six rules:
 //
 //  1. The store holds what the --keep rules say.
 //  2. Whatever is listed restores, with the data that etcd had.
 //  3. "Damaged" means that a restore fails, or has to do without a backup.
 //  4. Nothing that should be encrypted can be read.
+//  5. No reporter says "ok", and no heartbeat is called, unless the newest state restores and nothing is missing.
+//  6. Once the advice is followed, all say "ok" again.
 //
 // The drills are tests with the tag drills: make backup-drills. This file has the judge of rule 1, which uses none of our
 // packages.

@@ -92,6 +92,7 @@ func (s *site) start(offset time.Duration, args ...string) process {
 	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
 	p := process{exec.CommandContext(ctx, "/proc/self/exe", args...), s.t, output.Name()}
 	p.Env = append([]string{machineEnv + "=" + string(on), "HOME=" + s.home, "TMPDIR=" + s.home, "KUBECONFIG=" + os.DevNull, "GOGC=1000"}, s.login...)
+	p.Env = append(p.Env, "XDG_CACHE_HOME="+s.cache)
 	p.Stdout, p.Stderr, p.SysProcAttr = output, output, &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
 	s.t.Cleanup(func() {
 		if cancel(); p.ProcessState == nil {

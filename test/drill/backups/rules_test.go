@@ -38,7 +38,7 @@ func (s *site) count(at time.Time) (rounds []round, added []string) {
 	for _, path := range filesIn(s.share) {
 		if i, known := s.known[path]; known {
 			rounds[i].left++
-		} else if fullBackup.MatchString(path) {
+		} else if fullBackup.MatchString(path) && !s.uncounted[path] {
 			added = append(added, path)
 		}
 	}
@@ -127,16 +127,27 @@ func (s *site) checkListed() {
 
 // restores reports whether a restore succeeds. If so, the data must be right.
 func (s *site) restores(o offer) bool {
+	state, done := s.restore(0, s.keys[0], o.args...)
+	if done && !maps.Equal(state, s.states[o.revision]) {
+		s.t.Fatalf("rule 2: revision %d is restored as\n%v, and was\n%v", o.revision, state, s.states[o.revision])
+	}
+	return done
+}
+
+// restore runs restore, and reads etcd's keys from the database that it has made.
+func (s *site) restore(offset time.Duration, k key, args ...string) (state map[string]string, done bool) {
 	dir := filepath.Join(s.t.TempDir(), "restored")
 	defer os.RemoveAll(dir) //nolint:errcheck // it is a temporary folder
-	_, code := s.start(0, append([]string{"restore", "--out-dir", dir, "--identity", s.keyFile}, o.args...)...).end()
+	_, code := s.start(offset, append([]string{"restore", "--out-dir", dir, "--identity", k.file}, args...)...).end()
 	if code != 0 {
-		return false
+		return nil, false
 	}
-	db, err := bbolt.Open(filepath.Join(dir, "a/member/snap/db"), 0, &bbolt.Options{ReadOnly: true})
+	databases, err := filepath.Glob(filepath.Join(dir, "*/member/snap/db"))
+	must(s.t, err)
+	db, err := bbolt.Open(databases[0], 0, &bbolt.Options{ReadOnly: true})
 	must(s.t, err)
 	defer db.Close()
-	state := map[string]string{}
+	state = map[string]string{}
 	must(s.t, db.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket([]byte("key")).ForEach(func(_, record []byte) error {
 			var kv mvccpb.KeyValue
@@ -146,10 +157,7 @@ func (s *site) restores(o offer) bool {
 		})
 	}))
 	maps.DeleteFunc(state, func(_, value string) bool { return value == "" }) // tombstones
-	if !maps.Equal(state, s.states[o.revision]) {
-		s.t.Fatalf("rule 2: revision %d is restored as\n%v, and was\n%v", o.revision, state, s.states[o.revision])
-	}
-	return true
+	return state, true
 }
 
 // newest returns the files with the data of the last round's full backups.
@@ -168,7 +176,7 @@ func (s *site) verify() (string, int) {
 	if !s.archive {
 		what = s.newest()[:1]
 	}
-	return s.start(0, append([]string{"verify", "--identity", s.keyFile, "--deep", "--scratch-dir", s.home}, what...)...).end()
+	return s.start(0, append([]string{"verify", "--identity", s.keys[0].file, "--deep", "--scratch-dir", s.home}, what...)...).end()
 }
 
 // checkIntact checks rule 3 before any harm.
@@ -182,17 +190,7 @@ func (s *site) checkIntact() {
 func (s *site) checkHarm() {
 	offers := s.listed()
 	for _, path := range s.newest() {
-		content, err := os.ReadFile(path)
-		must(s.t, err)
-		switch at := len(content)/4 + s.dice.IntN(len(content)/2); s.harm {
-		case changed:
-			content[at]++
-		case cutOff:
-			content = content[:at]
-		case emptied:
-			content = nil
-		}
-		must(s.t, os.WriteFile(path, content, 0o600))
+		must(s.t, os.WriteFile(path, s.apply(s.harm, s.read(path)), 0o600))
 	}
 	if _, code := s.verify(); code == 0 || code != exitDamaged && s.harm != emptied {
 		s.t.Fatalf("rule 3: a backup is %s, and verify has the exit code %d", s.harm, code)
@@ -202,11 +200,24 @@ func (s *site) checkHarm() {
 	}
 }
 
+// apply returns a file's content after some harm.
+func (s *site) apply(h harm, content []byte) []byte {
+	switch at := len(content)/4 + s.dice.IntN(len(content)/2); h {
+	case changed, rotten:
+		content[at]++
+	case cutOff:
+		return content[:at]
+	case emptied:
+		return nil
+	}
+	return content
+}
+
 // checkSecrecy checks rule 4 for every file, also those of killed jobs, and for all that was printed. That the search finds the
 // secret with the key shows that it works.
 func (s *site) checkSecrecy() {
 	found := false
-	for _, path := range filesIn(s.share, s.point, s.home) {
+	for _, path := range filesIn(s.share, s.point, s.home, s.cache) {
 		content, err := os.ReadFile(path)
 		must(s.t, err)
 		if (s.encrypted || !strings.HasPrefix(path, s.share)) && s.reveals(content) {
@@ -215,7 +226,7 @@ func (s *site) checkSecrecy() {
 		if found {
 			continue
 		}
-		if plain, err := age.Decrypt(bytes.NewReader(content), s.key); err == nil {
+		if plain, err := age.Decrypt(bytes.NewReader(content), s.keys[0]); err == nil {
 			content, _ = io.ReadAll(plain) // it may be incomplete
 		}
 		found = s.reveals(content)

@@ -12,6 +12,8 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -32,36 +34,84 @@ type site struct {
 	t    *testing.T
 	dice *rand.Rand
 
-	etcd     *clientv3.Client
-	revision int64
-	states   map[int64]map[string]string // etcd's keys at each revision
+	cluster   *etcdtest.Cluster
+	endpoints string
+	etcd      *clientv3.Client
+	revision  int64
+	states    map[int64]map[string]string // etcd's keys at each revision
 
 	home, share, point string // share has the store's files, also those of a bucket
 	location           string // of the archive
 	login              []string
 	away               atomic.Bool
 	connections        atomic.Int32 // to the bucket
-	key                *age.X25519Identity
-	keyFile            string
+	cache              string       // of the machine that runs the job
+	second             string       // the folder with a copy of the archive, once there is one
+
+	at     time.Time     // of the last round
+	offset time.Duration // of the clock since then
+	given  rules         // to the job
+	// keys must each open the newest backup, and the job encrypts for recipients.
+	keys, recipients, formerKeys []key
+	heartbeatURL                 string
+	heartbeats                   atomic.Int32
 
 	rounds []round
 	known  map[string]int // the round of each full backup, by its path
+	// uncounted are the full backups that no rule has to keep: damaged, doubtful, or of a drill cluster.
+	uncounted map[string]bool
+
+	harmed          map[string][]byte // what the files had whose loss is not accepted yet
+	spoiled         map[string]bool   // files that were overwritten
+	hidden, settled bool              // as in truth
+}
+
+// key is a private key, with its file.
+type key struct {
+	*age.X25519Identity
+	file string
+}
+
+func (s *site) newKey() key {
+	identity, err := age.GenerateX25519Identity()
+	must(s.t, err)
+	k := key{identity, filepath.Join(s.t.TempDir(), "key.txt")}
+	must(s.t, os.WriteFile(k.file, []byte(k.String()), 0o600))
+	return k
 }
 
 func newSite(t *testing.T, seed uint64) *site {
 	dice := rand.New(rand.NewPCG(seed, 0))
 	s := &site{story: newStory(dice), t: t, dice: dice, home: t.TempDir(), share: t.TempDir(), point: t.TempDir(), known: map[string]int{}}
-	s.etcd, s.revision, s.states = etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0).Raw(), 1, map[int64]map[string]string{1: {}}
+	s.deeds, s.given = s.chooseDeeds(rand.New(rand.NewPCG(seed, 1))), s.rules
+	s.uncounted, s.harmed, s.spoiled = map[string]bool{}, map[string][]byte{}, map[string]bool{}
+	s.newMachine()
+	s.startEtcd()
 	s.put("/registry/namespaces/kube-system", `{"apiVersion":"v1","kind":"Namespace","metadata":{"uid":"11111111-1111-1111-1111-111111111111"}}`)
-	var err error
-	s.key, err = age.GenerateX25519Identity()
-	must(t, err)
-	s.keyFile, s.location = filepath.Join(s.home, "key.txt"), filepath.Join(s.point, "etcd")
-	must(t, os.WriteFile(s.keyFile, []byte(s.key.String()), 0o600))
+	s.keys, s.location = []key{s.newKey()}, filepath.Join(s.point, "etcd")
+	s.recipients = s.keys
+	monitor := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { s.heartbeats.Add(1) }))
+	t.Cleanup(monitor.Close)
+	s.heartbeatURL = monitor.URL
 	if s.bucket {
 		s.startBucket()
 	}
 	return s
+}
+
+// startEtcd starts one member, or three if two have to outvote a damaged one.
+func (s *site) startEtcd() {
+	members := 1
+	if slices.Contains(s.deeds, damagedMember) {
+		members = 3
+	}
+	s.cluster = etcdtest.Start(s.t, members, etcdtest.Options{Plain: true})
+	s.etcd, s.revision, s.states = s.cluster.Open(0).Raw(), 1, map[int64]map[string]string{1: {}}
+	var urls []string
+	for _, m := range s.cluster.Members {
+		urls = append(urls, m.ClientURL)
+	}
+	s.endpoints = strings.Join(urls, ",")
 }
 
 func (s *site) startBucket() {
@@ -119,9 +169,13 @@ func filesIn(folders ...string) (paths []string) {
 	return paths
 }
 
-// backdate gives the store's new files the times of the drill's clock.
+// backdate gives the store's new files the times of the drill's clock. An inventory has the machine's times, so a file that was
+// overwritten keeps that too, and stays later.
 func (s *site) backdate(offset time.Duration) {
-	for _, path := range filesIn(s.share) {
+	for _, path := range filesIn(s.share, s.second) {
+		if s.spoiled[path] {
+			continue
+		}
 		if info, err := os.Stat(path); err == nil && time.Since(info.ModTime()) < day {
 			must(s.t, os.Chtimes(path, time.Time{}, info.ModTime().Add(offset)))
 		}

@@ -37,6 +37,21 @@ const (
 	changed harm = "changed"
 	cutOff  harm = "cut off"
 	emptied harm = "emptied"
+	rotten  harm = "rotten" // changed, and the file keeps its time
+)
+
+// deed is what is done to the archive or the cluster after the rounds.
+type deed string
+
+const (
+	reinstall     deed = "a reinstall"
+	newKeys       deed = "a change of keys"
+	copied        deed = "a copy"
+	wipe          deed = "a wipe"
+	overwrite     deed = "an overwrite"
+	lifecycle     deed = "a lifecycle rule"
+	drillCluster  deed = "a drill cluster"
+	damagedMember deed = "a damaged member"
 )
 
 // story is all that a seed chooses.
@@ -48,6 +63,7 @@ type story struct {
 	nodes     int // that run the job at the same time
 	events    []event
 	harm      harm
+	deeds     []deed
 }
 
 func pick[T any](dice *rand.Rand, from ...T) T { return from[dice.IntN(len(from))] }
@@ -71,6 +87,16 @@ func newStory(dice *rand.Rand) story {
 	return s
 }
 
+// chooseDeeds returns two different deeds.
+func (s story) chooseDeeds(dice *rand.Rand) []deed {
+	deeds := []deed{reinstall, copied, wipe, overwrite, lifecycle, drillCluster, damagedMember}
+	if s.encrypted {
+		deeds = append(deeds, newKeys)
+	}
+	dice.Shuffle(len(deeds), func(i, j int) { deeds[i], deeds[j] = deeds[j], deeds[i] })
+	return deeds[:2]
+}
+
 func (r rules) flags() []string {
 	flags := []string{fmt.Sprint("--keep-last=", r.last), fmt.Sprint("--keep-daily=", r.daily), fmt.Sprint("--keep-weekly=", r.weekly)}
 	if r.within > 0 {
@@ -80,6 +106,6 @@ func (r rules) flags() []string {
 }
 
 func (s story) String() string {
-	return fmt.Sprintf("%s on %d nodes, every %s, in a bucket: %t, encrypted: %t, %s, %s, then %s",
-		s.job, s.nodes, s.period, s.bucket, s.encrypted, s.flags(), s.events, s.harm)
+	return fmt.Sprintf("%s on %d nodes, every %s, in a bucket: %t, encrypted: %t, %s, %s, then %s, then %q",
+		s.job, s.nodes, s.period, s.bucket, s.encrypted, s.flags(), s.events, s.harm, s.deeds)
 }
