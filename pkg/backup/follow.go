@@ -201,7 +201,8 @@ func (s *session) follow(ctx context.Context) error {
 			last.UTC().Format(time.RFC3339))})
 	}
 	start := &StartNotice{Timeline: s.timeline, Revision: s.tip.stored.Revision, Until: s.tip.stored.Time, LastBase: s.tip.lastBase}
-	if s.footing = nil; s.review(ctx) && s.options.Every > 0 { // what the tip promises was overwritten
+	s.footing = nil
+	if s.review(ctx) && s.options.Every > 0 { // what the tip promises was overwritten
 		s.reportGone()
 		s.tip.lastBase, start = time.Time{}, &StartNotice{Timeline: s.timeline}
 	}

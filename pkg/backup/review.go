@@ -68,7 +68,8 @@ func (s *session) review(ctx context.Context) (needsBase bool) {
 			s.footing = &placedBase{s.timeline, b}
 		}
 	}
-	gone := had != nil && had.timeline == s.timeline && (s.footing == nil || s.footing.Info.Last < had.Info.Last) // another writer may have pruned it
+	hadOwn := had != nil && had.timeline == s.timeline
+	gone := hadOwn && (s.footing == nil || s.footing.Info.Last < had.Info.Last) // another writer may have pruned it
 	trace, _ := own.Beyond()
 	stranded := trace.Lost && slices.ContainsFunc(own.Stranded(), func(last store.Segment) bool { return last.Writer == s.writer })
 	return gone || stranded || survey.WasOverwritten(s.timeline)

@@ -220,8 +220,9 @@ func (c *Copy) chooseSegments(l *copyLine, plan *Pruning) {
 		afterPruned := pruned && !slices.ContainsFunc(bases, continues)
 		pruned = !has && (afterPruned || touches(l.held().Pruned, s.Last, s.Last))
 		_, unwanted := goes[s.Name]
+		fits := sound[s.Name].Size > 0 && c.couldBeCopyOf(own, s)
 		switch {
-		case has && (unwanted || sound[s.Name].Size > 0 && c.couldBeCopyOf(own, s)):
+		case has && (unwanted || fits):
 			continue
 		case has:
 			l.suspects[s.Name] = own

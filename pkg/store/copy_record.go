@@ -11,7 +11,8 @@ import (
 // planRules finds what the copy keeps: what the given rules and its own record do. If nothing may be deleted, all is copied.
 func (c *Copy) planRules(ctx context.Context) error {
 	own := RulesOf(c.options.Keep, false)
-	if c.keep = c.options.Keep; c.to.bucket == nil || own.IsZero() {
+	c.keep = c.options.Keep
+	if c.to.bucket == nil || own.IsZero() {
 		return nil
 	}
 	p, err := c.to.Policy(ctx)

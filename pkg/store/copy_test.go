@@ -757,7 +757,9 @@ func TestCopyCarriesNoDamageOver(t *testing.T) {
 		segments := objectsIn(o.dir, "seg-*")
 		flipLastByte(segments[0])
 		o.must(errors.Join(os.Remove(segments[1]), os.Truncate(segments[2], 300), os.Truncate(segments[3], 0), os.Truncate(objectsIn(o.dir, "*.info")[0], 9)))
-		if r := o.copy(to, options); len(r.Spared) < 2 || len(r.LeftOut) > 0 || unsound(t.Context(), dir) != nil || !maps.Equal(filesIn(dir), held) {
+		r := o.copy(to, options)
+		untouched := unsound(t.Context(), dir) == nil && maps.Equal(filesIn(dir), held)
+		if len(r.Spared) < 2 || len(r.LeftOut) > 0 || !untouched {
 			t.Errorf("after damage to what it has: %+v", r)
 		}
 		o.addDays(2)

@@ -156,9 +156,11 @@ func (r Rules) String() string {
 	if r.All && r.MaxSize == 0 { // the others make no difference
 		r.Keep = Keep{}
 	}
-	return r.Describe(slices.DeleteFunc(RuleNames(), func(name RuleName) bool {
-		return name == MaxSize && r.MaxSize == 0 || name == KeepAll && r.MaxSize > 0
-	}))
+	implied := MaxSize
+	if r.MaxSize > 0 {
+		implied = KeepAll
+	}
+	return r.Describe(except(RuleNames(), []RuleName{implied}))
 }
 
 // JoinRules writes names of rules as the value of one flag.

@@ -107,7 +107,8 @@ func (s *Survey) list(ctx context.Context, remembered func(*inventory)) (err err
 	if err != nil {
 		return err
 	}
-	if s.Lost = s.findLost(); len(s.Lost.objects)+len(s.Lost.ranges) == 0 {
+	s.Lost = s.findLost()
+	if len(s.Lost.objects)+len(s.Lost.ranges) == 0 {
 		return nil
 	}
 	now, err := a.readInventory(ctx)
@@ -122,7 +123,8 @@ func (s *Survey) list(ctx context.Context, remembered func(*inventory)) (err err
 // listAll lists each timeline. unlisted is about those that are too damaged for that.
 func (a *Archive) listAll(ctx context.Context) (all []*Contents, unlisted, err error) {
 	timelines, unlisted := a.Timelines(ctx)
-	if unlisted = Unlisted(timelines, unlisted); unlisted != nil && !OnlyDamaged(unlisted) {
+	unlisted = Unlisted(timelines, unlisted)
+	if unlisted != nil && !OnlyDamaged(unlisted) {
 		return nil, nil, unlisted
 	}
 	for _, t := range timelines {

@@ -84,8 +84,8 @@ func ListingOf(a *store.Archive, s *store.Survey) Listing {
 			l.Faults += v.Faults
 		}
 	}
-	if l.Damaged = len(damage); l.Damaged > 0 {
-		l.Damage = damage[0].Error()
+	if len(damage) > 0 {
+		l.Damaged, l.Damage = len(damage), damage[0].Error()
 	}
 	if rival, outlived := store.Rival(s.Timelines); rival != nil {
 		l.Rival, l.Outlived = rival.Timeline.ID, outlived

@@ -19,6 +19,7 @@ func TestJudge(t *testing.T) {
 	type codes = []Code
 	writer := func(change func(*Writer)) Facts { return Facts{Writer: healthyWriter(change)} }
 	lost, late := Loss{Bases: 1, From: noon, To: noon}, store.Freshness{State: store.BackupLate}
+	none := store.Freshness{State: store.BackupMissing}
 	for name, test := range map[string]struct {
 		facts Facts
 		want  codes
@@ -26,7 +27,7 @@ func TestJudge(t *testing.T) {
 	}{
 		"a sound listing":            {facts: Facts{Listing: &Listing{}}},
 		"cold documents":             {facts: Facts{Listing: &Listing{Cold: 3}}},
-		"nothing but cold backups":   {facts: Facts{Listing: &Listing{Cold: 3}, Freshness: store.Freshness{State: store.BackupMissing}}, want: codes{NotVerified, Missing}},
+		"nothing but cold backups":   {facts: Facts{Listing: &Listing{Cold: 3}, Freshness: none}, want: codes{NotVerified, Missing}},
 		"a healthy writer":           {facts: writer(func(*Writer) {})},
 		"late":                       {facts: Facts{Freshness: late}, want: codes{Late}},
 		"another cluster, and late":  {facts: Facts{OtherCluster: true, Freshness: late}, want: codes{OtherCluster, Late}},

@@ -78,7 +78,8 @@ func Archive(ctx context.Context, a *source.Opened, spec source.Spec, timelines 
 		r.Reading.Damaged, r.Reading.LacksKey = r.Reading.Damaged || t.IsDamaged(), r.Reading.LacksKey || t.LacksKey()
 		r.Reading.Cold += t.Cold
 	}
-	if r.Reading.Restored = o.Deep; !r.HasBase {
+	r.Reading.Restored = o.Deep
+	if !r.HasBase {
 		r.Reading.Failure = "there is no full backup to check"
 	}
 	return r, nil

@@ -85,7 +85,9 @@ func TestSignKeyKeepsAnArchivesWriter(t *testing.T) {
 	newKeyFile(t, defaultKeyFile)
 	c.refuse("sign-key s3://bucket/etcd --secret other --yes", "signed with another key")
 	c.succeed("sign-key s3://bucket/etcd --yes")
-	if noted := notedIn(t, defaultKeyFile); len(noted) != 1 || noted[0].ID.Name != "prod" || noted[0].Writer != writer || c.secret.Name != "mine" {
+	noted := notedIn(t, defaultKeyFile)
+	isNoted := len(noted) == 1 && noted[0].ID.Name == "prod" && noted[0].Writer == writer
+	if !isNoted || c.secret.Name != "mine" {
 		t.Errorf("the key file names %+v, and the last Secret is %s", noted, c.secret.Name)
 	}
 }

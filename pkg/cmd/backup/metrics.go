@@ -135,7 +135,7 @@ var metricDescriptions = []struct {
 	kind       prometheus.ValueType
 	value      func(*Metrics) (float64, bool)
 }{
-	{"backup_ok", "1 if the backup is current, complete and has the archive's keys, by the verdict that all commands use.", prometheus.GaugeValue, (*Metrics).backupOK},
+	{"backup_ok", "1 if the backup is current, complete and has the archive's keys, by the usual verdict.", prometheus.GaugeValue, (*Metrics).backupOK},
 	{"last_base_age_seconds", "Time since the last full backup was stored; absent if there is none.", prometheus.GaugeValue, func(m *Metrics) (float64, bool) { return age0(m.lastBase) }},
 	{"last_segment_age_seconds", "Time since the last changes were stored; absent if there are none.", prometheus.GaugeValue, func(m *Metrics) (float64, bool) { return age0(m.lastSegment) }},
 	{"lag_seconds", "Age of the newest state that this writer stored or found; a time in the future counts as old.", prometheus.GaugeValue, func(m *Metrics) (float64, bool) { return age0(m.until) }},

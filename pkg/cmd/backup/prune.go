@@ -172,7 +172,8 @@ func (o *pruneOptions) recordRules(ctx context.Context, a *store.Archive) error 
 		return fmt.Errorf("record the rules in the archive: %w", err)
 	}
 	if !lasts {
-		o.Warn(warning.Advisory(warning.Next, "the archive's record is signed, so it keeps its rules; to change them, add --sign-key, or give its writer this --drop-rule"))
+		o.Warn(warning.Advisory(warning.Next,
+			"the archive's record is signed, so it keeps its rules; to change them, add --sign-key, or give its writer this --drop-rule"))
 	}
 	return nil
 }

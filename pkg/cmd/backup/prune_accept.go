@@ -112,7 +112,9 @@ func (o *pruneOptions) nameSuccessor(ctx context.Context, a *store.Archive) erro
 	if !slices.ContainsFunc(survey.Timelines, func(c *store.Contents) bool { return c.Timeline.ID == id }) {
 		return command.WithHint(fmt.Errorf("archive %s has no timeline %q", command.Quote(a.Location()), o.successor), "see its timelines: %s", hint.SeeBackups)
 	}
-	if rival, outlived := store.Rival(survey.Timelines); rival != nil && rival.Timeline.ID == id && !outlived && survey.IsWritten(o.now()) {
+	rival, outlived := store.Rival(survey.Timelines)
+	runsBeside := rival != nil && rival.Timeline.ID == id && !outlived
+	if runsBeside && survey.IsWritten(o.now()) {
 		return command.WithHint(fmt.Errorf("the original of timeline %s is still backed up into this archive", id),
 			"stop the original or its backup, and run this again two minutes later")
 	}
@@ -137,6 +139,7 @@ func (p succession) view(s *render.Screen, location string) {
 		s.Result(render.Good, "ok", "timeline "+string(p.Timeline)+" is no copy, so there is nothing to choose")
 		return
 	}
-	s.Finding(render.Warn, "original", "what it stored after the copy was made can then be read only with --timeline; if it is backed up again, it takes its place back")
+	s.Finding(render.Warn, "original",
+		"what it stored after the copy was made can then be read only with --timeline; if it is backed up again, it takes its place back")
 	s.Result(render.Plain, "plan", "let the restored etcd of timeline "+string(p.Timeline)+" take its original's place")
 }

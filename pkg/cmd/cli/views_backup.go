@@ -129,7 +129,8 @@ func BackupFix(b agent.Backup) command.Text {
 		return command.Text{}
 	}
 	a, writes := b.Writer()
-	if writes && b.State == agent.Degraded && a.Report.GapAge != nil && *a.Report.GapAge < verdict.FailureShown {
+	degraded := writes && b.State == agent.Degraded
+	if degraded && a.Report.GapAge != nil && *a.Report.GapAge < verdict.FailureShown {
 		return command.Textf("see which moments are missing: %s", onArchive(b, "backups"))
 	}
 	i := troubled

@@ -55,13 +55,16 @@ func (l *lineage) newest() (*store.Contents, error) {
 	var rivals, passed []*store.Contents
 	for i, c := range l.all {
 		follows, ahead := i > slices.Index(l.all, end), ended(c).Sub(until)
-		switch why := l.aside[c]; {
+		why := l.aside[c]
+		placed, goesOn := why != givenUp && why != unplaced, follows && why != copied && !copies[c.Timeline.ID]
+		switch {
 		case why == "":
-			if c != end && slices.Contains(l.line, c) && ended(c).Sub(began(end)) > store.StillWrites && restored(c, end) {
+			earlier := c != end && slices.Contains(l.line, c)
+			if earlier && ended(c).Sub(began(end)) > store.StillWrites && restored(c, end) {
 				l.spec.warn(warning.Advisory(warning.State, "timeline %s is the newest, but the etcd before it went on until %s, or a clock was wrong; to read that one, "+
 					"add --timeline %s", end.Timeline.ID, stamp(ended(c)), c.Timeline.ID))
 			}
-		case why != givenUp && why != unplaced && (ahead > store.StillWrites || follows && why != copied && !copies[c.Timeline.ID]):
+		case placed && (ahead > store.StillWrites || goesOn):
 			rivals = append(rivals, c)
 		case follows || ahead > -store.StillWrites && why == copied:
 			passed = append(passed, c)

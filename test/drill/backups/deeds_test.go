@@ -152,7 +152,8 @@ func (s *site) spoil(path string) {
 	content, stored, how := s.read(path), s.timeOf(path), pick(s.dice, cutOff, changed, rotten)
 	s.t.Logf("--- %s is %s", path, how)
 	must(s.t, os.WriteFile(path, s.apply(how, content), 0o600))
-	if s.spoiled[path], s.hidden = true, how == rotten; s.hidden {
+	s.spoiled[path], s.hidden = true, how == rotten
+	if s.hidden {
 		must(s.t, os.Chtimes(path, time.Time{}, stored))
 	}
 }
@@ -271,7 +272,8 @@ func (s *site) runDrillCluster(mayStay bool) {
 		s.t.Fatal("rule 2: --latest has chosen the drill cluster")
 	}
 
-	if s.settled = true; mayStay && s.dice.IntN(2) == 0 {
+	s.settled = true
+	if mayStay && s.dice.IntN(2) == 0 {
 		s.pruneAsAdvised(`--successor \S+`)
 		state := maps.Clone(s.states[drill.from])
 		state["/registry/configmaps/default/drill"] = s.at.String()
