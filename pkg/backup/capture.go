@@ -68,6 +68,9 @@ type CaptureOptions struct {
 	Timeout time.Duration
 	// Hashes asks the members for their hash after each compaction.
 	Hashes bool
+	// Scratch returns the folder for a snapshot, from which changes are read that are too large to be watched. If it is nil,
+	// they are ErrFarBehind.
+	Scratch func() (string, error)
 	// OnEvent receives what happens; it may be nil, and must not block.
 	OnEvent func(CaptureEvent)
 	Now     func() time.Time // nil: time.Now

@@ -53,6 +53,8 @@ type follower struct {
 	doubt  bool             // whether events of that revision may be missing
 	next   int              // index in Sources of the next member to try
 
+	catchUps int // snapshots that were read since the last watch
+
 	way       delivery
 	switching bool // the next watch only changes the way, which is no news
 	patient   bool // the last watch was silent, perhaps because a response took long
@@ -77,6 +79,9 @@ func (f *follower) run(ctx context.Context) error {
 			return taken.error
 		case final(err):
 			return err
+		case errors.Is(err, errReplayed):
+			f.next--
+			continue
 		case f.switchWay(ctx, err):
 			continue
 		}
@@ -126,11 +131,14 @@ func (f *follower) followOne(ctx context.Context) error {
 	}
 	began := f.Now()
 	feed, err := open(ctx, source, f.at, f.way, f.Timeout)
+	if errors.Is(err, etcd.ErrLargeHistory) {
+		err = f.catchUp(ctx, source)
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", source.Name, err)
 	}
 	defer feed.close()
-	f.group.open = segment.Change{}
+	f.group.open, f.catchUps = segment.Change{}, 0
 	if feed.head == f.at.Revision {
 		f.group.clock.see(feed.head, f.group.clock.tick(began)) // nothing newer existed at that time
 	}

@@ -109,7 +109,7 @@ var sentinels = map[string]error{
 	"rollout.ErrNoWrite": rollout.ErrNoWrite, "rollout.ErrNodes": rollout.ErrNodes, "rollout.ErrManifest": rollout.ErrManifest, "rollout.ErrRolledBack": rollout.ErrRolledBack, "rollout.ErrUnreached": rollout.ErrUnreached,
 	"lock.ErrHeld": lock.ErrHeld, "lock.ErrLost": lock.ErrLost, "input.ErrAliases": input.ErrAliases,
 	"top.ErrSlow":    top.ErrSlow,
-	"etcd.ErrSilent": etcd.ErrSilent, "etcd.ErrLargeAnswer": etcd.ErrLargeAnswer,
+	"etcd.ErrSilent": etcd.ErrSilent, "etcd.ErrLargeHistory": etcd.ErrLargeHistory,
 	"tune.ErrNoStart": tune.ErrNoStart, "hashes.ErrUnconfirmed": hashes.ErrUnconfirmed,
 	"tunnel.ErrForbidden": tunnel.ErrForbidden, "tunnel.ErrKubelet": tunnel.ErrKubelet, "tunnel.ErrRefused": tunnel.ErrRefused,
 	"health.ErrNotRecording": health.ErrNotRecording, "health.ErrDamagedRecording": health.ErrDamagedRecording,
@@ -133,7 +133,7 @@ var within = map[string]bool{
 	"relay.ErrLate":             true, // the reason in an ErrNotStarted
 	"snapshot.ErrOutside":       true, // looked for elsewhere
 	"etcd.ErrTooLarge":          true, // a smaller transaction
-	"etcd.ErrLargeAnswer":       true, // a smaller page
+	"etcd.ErrLargeHistory":      true, // a snapshot is read
 	"segment.ErrTimeBack":       true, // another segment is begun
 	"undelete.ErrCollector":     true, // a note
 	"recover.ErrEncryptedNodes": true, // a warning

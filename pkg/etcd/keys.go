@@ -12,9 +12,9 @@ import (
 // Keys reads and writes the keys of one member: a [Client] over gRPC, or an [Etcdctl] in the member's pod. For a
 // compacted revision, errors match rpctypes.ErrCompacted. [ReadRange] and [ReadChanges] read more than one answer has.
 type Keys interface {
-	// Get sends one request.
+	// Get sends one request. The answer may have fewer keys than the Limit, and then says that there are More.
 	Get(ctx context.Context, r Range) (Batch, error)
-	// GetMany answers up to [MostOperations] requests in one transaction. It ignores their MaxBytes.
+	// GetMany answers up to [MostOperations] requests at once, each up to its Limit.
 	GetMany(ctx context.Context, ranges []Range) ([]Batch, error)
 	// Bounds returns the oldest revision that can be read, and the newest. It needs a quorum.
 	Bounds(ctx context.Context) (floor, head int64, err error)
@@ -31,20 +31,15 @@ type Keys interface {
 	// Remove deletes a key, unless it has changed since revision.
 	Remove(ctx context.Context, key string, revision int64) error
 
-	// pageSize returns how many values to ask for after an answer with the records last, which is empty at first. It
-	// also returns the request's MaxBytes.
-	pageSize(last []Record) (keys int64, maxBytes int)
+	// pageSize returns how many values to ask for after an answer with the records last, which is empty at first.
+	pageSize(last []Record) (keys int64)
 	// watch passes the answers of one watch to each, until each returns false or ctx ends.
 	watch(ctx context.Context, request watchRequest, each func(watchAnswer) bool) error
 }
 
-var (
-	// ErrTooLarge means that a transaction has more operations or bytes than the server accepts (--max-txn-ops,
-	// --max-request-bytes).
-	ErrTooLarge = errors.New("the transaction is too large for etcd")
-	// ErrLargeAnswer means that an answer has more than the request's MaxBytes.
-	ErrLargeAnswer = errors.New("the answer is too large")
-)
+// ErrTooLarge means that a transaction has more operations or bytes than the server accepts (--max-txn-ops,
+// --max-request-bytes).
+var ErrTooLarge = errors.New("the transaction is too large for etcd")
 
 const (
 	// NoEnd is the End of a range that has all further keys.
@@ -60,7 +55,6 @@ type Range struct {
 	Limit        int64  // the most keys; 0 for all
 	KeysOnly     bool
 	Serializable bool // the member answers by itself, even without a quorum
-	MaxBytes     int  // of one answer; 0 for as many as the transport allows
 }
 
 // Prefix returns the range of the keys that begin with prefix.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -23,7 +22,6 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 )
 
 // postponing is the etcdctl of an etcd like 3.5.12, which never answers a stream that asked for progress too early.
@@ -126,27 +124,11 @@ func changes(ctx context.Context, keys etcd.Keys, key string, from, to int64) (t
 	return text
 }
 
-// The changes of one request are too large for one answer.
-func TestChangesInFragments(t *testing.T) {
-	t.Parallel()
-	client := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)
-	const count = 34 // MiB
-	for range count {
-		etcdtest.Put(t, client.Raw(), "/large", strings.Repeat("x", 1<<20))
-	}
-	seen := 0
-	if err := client.AllChanges(t.Context(), 2, count+1, func(etcd.Event) { seen++ }); err != nil || seen != count {
-		t.Errorf("%d changes, want %d: %v", seen, count, err)
-	}
-}
-
-// scriptedWatch is a member whose answer has three revisions of two changes. Fragments end within the revisions.
+// scriptedWatch is a member whose answer has three revisions of two changes.
 type scriptedWatch struct {
 	pb.UnimplementedKVServer
 	pb.UnimplementedWatchServer
-	large   bool // the answer is too large to be taken whole at once
-	crowded bool // its first fragment has many changes
-	breaks  bool // the first watch fails after the first revision
+	breaks bool // the first watch fails after the first revision
 
 	mu      sync.Mutex
 	watches []string
@@ -163,36 +145,24 @@ func (s *scriptedWatch) Watch(stream pb.Watch_WatchServer) error {
 	}
 	create := request.GetCreateRequest()
 	s.mu.Lock()
-	s.watches = append(s.watches, fmt.Sprint(create.StartRevision, create.Fragment))
+	s.watches = append(s.watches, fmt.Sprint(create.StartRevision))
 	s.mu.Unlock()
 	var events []*mvccpb.Event
 	for i := 2 * create.StartRevision; i < 10; i++ {
 		events = append(events, &mvccpb.Event{Kv: &mvccpb.KeyValue{Key: fmt.Append(nil, "a/", i), ModRevision: i / 2}})
 	}
-	switch {
-	case s.breaks && create.StartRevision == 2:
+	if s.breaks && create.StartRevision == 2 {
 		_ = stream.Send(&pb.WatchResponse{Events: events[:2]})
 		return status.Error(codes.Unavailable, "the connection broke")
-	case create.Fragment && s.crowded:
-		return stream.Send(&pb.WatchResponse{Events: slices.Repeat(events[:1], 10_000), Fragment: true})
-	case create.Fragment:
-		for _, fragment := range [][]*mvccpb.Event{events[:1], events[1:3], events[3:5]} {
-			_ = stream.Send(&pb.WatchResponse{Events: fragment, Fragment: true})
-		}
-		events = events[5:]
-	case s.large:
-		events[0].Kv.Value = make([]byte, 33<<20)
 	}
 	return stream.Send(&pb.WatchResponse{Events: events})
 }
 
-func TestEveryDeliveryBringsEachChangeOnce(t *testing.T) {
+func TestABrokenWatchBringsEachChangeOnce(t *testing.T) {
 	t.Parallel()
 	for want, member := range map[string]*scriptedWatch{
-		"2 false":                  {},
-		"2 false, 2 true":          {large: true},
-		"2 false, 2 true, 2 false": {large: true, crowded: true},
-		"2 false, 3 false":         {breaks: true},
+		"2":    {},
+		"2, 3": {breaks: true},
 	} {
 		client := serve(t, func(s *grpc.Server) {
 			pb.RegisterKVServer(s, member)
@@ -213,7 +183,7 @@ func TestEveryDeliveryBringsEachChangeOnce(t *testing.T) {
 	}
 }
 
-// hasty is a member like etcd 3.5.7, which reports progress before a watch has caught up. Its first answer is too large.
+// hasty is a member like etcd 3.5.7, which reports progress before a watch has caught up. Its first watch breaks after a change.
 type hasty struct {
 	scriptedWatch
 	failed atomic.Bool
@@ -242,7 +212,8 @@ func (h *hasty) Watch(stream pb.Watch_WatchServer) error {
 			}
 		case <-caughtUp:
 			if !h.failed.Swap(true) {
-				return status.Error(codes.ResourceExhausted, "the answer is too large")
+				_ = stream.Send(&pb.WatchResponse{Events: []*mvccpb.Event{{Kv: &mvccpb.KeyValue{Key: []byte("a/b"), ModRevision: 2}}}})
+				return status.Error(codes.Unavailable, "the connection broke")
 			}
 			answer.Events = []*mvccpb.Event{{Kv: &mvccpb.KeyValue{Key: []byte("a/b"), ModRevision: 3}}}
 		}
@@ -264,7 +235,7 @@ func TestRepeatedWatchHasTimeToCatchUp(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer client.Close()
-		if got, want := changes(t.Context(), client, "a/", 2, 9), "3  false <nil>\n"; got != want {
+		if got, want := changes(t.Context(), client, "a/", 2, 9), "2  false <nil>\n3  false <nil>\n"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})

@@ -28,6 +28,8 @@ const (
 	execSilence = 3 * time.Minute // after which etcdctl is given up
 )
 
+var errLargeAnswer = errors.New("etcdctl printed too much")
+
 // kvJSON is a key as etcdctl prints it with -w json; bytes are in base64.
 type kvJSON struct {
 	Key            []byte `json:"key"`
@@ -73,22 +75,18 @@ type txnJSON struct {
 func (e Etcdctl) Get(ctx context.Context, r Range) (Batch, error) {
 	flags, keys := r.arguments()
 	if !r.Serializable || strings.Contains(strings.Join(keys, ""), "\x00") {
-		batches, err := e.getInTxn(ctx, []Range{r}, r.MaxBytes)
+		batches, err := e.GetMany(ctx, []Range{r})
 		if err != nil {
 			return Batch{}, err
 		}
 		return batches[0], nil
 	}
-	answer, err := runForJSON[rangeJSON](ctx, e, nil, r.MaxBytes, slices.Concat([]string{"get", "-w", "json"}, flags, []string{"--"}, keys)...)
+	answer, err := runForJSON[rangeJSON](ctx, e, nil, slices.Concat([]string{"get", "-w", "json"}, flags, []string{"--"}, keys)...)
 	return answer.batch(), err
 }
 
 // GetMany implements [Keys].
 func (e Etcdctl) GetMany(ctx context.Context, ranges []Range) ([]Batch, error) {
-	return e.getInTxn(ctx, ranges, 0)
-}
-
-func (e Etcdctl) getInTxn(ctx context.Context, ranges []Range, maxBytes int) ([]Batch, error) {
 	gets := make([]string, len(ranges))
 	for i, r := range ranges {
 		flags, keys := r.arguments()
@@ -97,7 +95,7 @@ func (e Etcdctl) getInTxn(ctx context.Context, ranges []Range, maxBytes int) ([]
 			gets[i] += " " + quote(key)
 		}
 	}
-	answer, err := e.txn(ctx, nil, gets, maxBytes)
+	answer, err := e.txn(ctx, nil, gets)
 	if err != nil {
 		return nil, err
 	}
@@ -132,37 +130,37 @@ func (r Range) arguments() (flags, keys []string) {
 }
 
 // pageSize is large from the start, because starting etcdctl takes longer than the request.
-func (e Etcdctl) pageSize(last []Record) (keys int64, maxBytes int) {
+func (e Etcdctl) pageSize(last []Record) (keys int64) {
 	const most = 200
 	if len(last) == 0 {
-		return most, 0
+		return most
 	}
-	return min(most, keysIn(2*pageBytes, last)), 0
+	return min(most, keysIn(2*pageBytes, last))
 }
 
 // txn runs operations in one transaction if all compares are true. They are passed on the standard input, because keys and
 // values can contain any byte.
-func (e Etcdctl) txn(ctx context.Context, compares, operations []string, maxBytes int) (txnJSON, error) {
+func (e Etcdctl) txn(ctx context.Context, compares, operations []string) (txnJSON, error) {
 	input := strings.Join(compares, "\n") + "\n\n" + strings.Join(operations, "\n") + "\n\n\n"
 	if len(compares) == 0 {
 		input = input[1:]
 	}
-	answer, err := runForJSON[txnJSON](ctx, e, strings.NewReader(input), maxBytes, "txn", "-w", "json")
+	answer, err := runForJSON[txnJSON](ctx, e, strings.NewReader(input), "txn", "-w", "json")
 	if errors.Is(err, deadline.ErrSilent) && len(compares) > 0 { // only writes compare
 		err = fmt.Errorf("%w, so it is not known whether etcd has taken the write", err)
 	}
 	return answer, err
 }
 
-// runForJSON runs etcdctl, and decodes its output, which may have maxBytes, or maxAnswer if that is 0. stdin may be nil.
-func runForJSON[T rangeJSON | txnJSON](ctx context.Context, e Etcdctl, stdin io.Reader, maxBytes int, args ...string) (answer T, err error) {
-	out := &boundedBuffer{left: cmp.Or(maxBytes, maxAnswer)}
+// runForJSON runs etcdctl, and decodes its output, which may have maxAnswer bytes. stdin may be nil.
+func runForJSON[T rangeJSON | txnJSON](ctx context.Context, e Etcdctl, stdin io.Reader, args ...string) (answer T, err error) {
+	out := &boundedBuffer{left: maxAnswer}
 	err = deadline.UnlessSilent(ctx, execSilence, stdin, out, func(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 		return e(ctx, stdin, stdout, args...)
 	})
 	switch {
 	case out.left < 0:
-		return answer, fmt.Errorf("etcdctl printed too much: %w", ErrLargeAnswer)
+		return answer, errLargeAnswer
 	case err != nil && strings.Contains(err.Error(), "has been compacted"):
 		return answer, rpctypes.ErrCompacted
 	case err != nil:
@@ -183,7 +181,7 @@ type boundedBuffer struct {
 func (b *boundedBuffer) Write(p []byte) (int, error) {
 	b.left -= len(p)
 	if b.left < 0 {
-		return 0, ErrLargeAnswer
+		return 0, errLargeAnswer
 	}
 	return b.buffer.Write(p)
 }
@@ -194,7 +192,7 @@ func (e Etcdctl) Bounds(ctx context.Context) (floor, head int64, err error) {
 	var both sync.WaitGroup // starting etcdctl takes longer than the request
 	began := time.Now()
 	both.Go(func() { _, oldestErr = e.Get(ctx, Range{From: "x", Revision: 1, KeysOnly: true}) })
-	newest, err := e.txn(ctx, nil, []string{`get "x" --keys-only --limit=1`}, 0)
+	newest, err := e.txn(ctx, nil, []string{`get "x" --keys-only --limit=1`})
 	both.Wait()
 	if err != nil {
 		return 0, 0, fmt.Errorf("read etcd's revision: %w", err)
@@ -229,7 +227,7 @@ func (e Etcdctl) Create(ctx context.Context, kvs []KeyValue) (revision int64, er
 		compares[i] = "c(" + quote(kv.Key) + `) = "0"`
 		puts[i] = "put " + quote(kv.Key) + " " + quote(string(kv.Value))
 	}
-	answer, err := e.txn(ctx, compares, puts, 0)
+	answer, err := e.txn(ctx, compares, puts)
 	switch {
 	case err != nil && (strings.Contains(err.Error(), "too many operations") || strings.Contains(err.Error(), "too large")):
 		return 0, fmt.Errorf("write %s: %w: %w", Count(len(kvs), "key"), ErrTooLarge, err)
@@ -244,7 +242,7 @@ func (e Etcdctl) Create(ctx context.Context, kvs []KeyValue) (revision int64, er
 // Rewrite implements [Keys].
 func (e Etcdctl) Rewrite(ctx context.Context, kv KeyValue, revision int64) error {
 	compare := fmt.Sprintf(`m(%s) = "%d"`, quote(kv.Key), revision)
-	if _, err := e.txn(ctx, []string{compare}, []string{"put " + quote(kv.Key) + " " + quote(string(kv.Value))}, 0); err != nil {
+	if _, err := e.txn(ctx, []string{compare}, []string{"put " + quote(kv.Key) + " " + quote(string(kv.Value))}); err != nil {
 		return fmt.Errorf("write %s again: %w", kv.Key, err)
 	}
 	return nil
@@ -253,7 +251,7 @@ func (e Etcdctl) Rewrite(ctx context.Context, kv KeyValue, revision int64) error
 // Remove implements [Keys].
 func (e Etcdctl) Remove(ctx context.Context, key string, revision int64) error {
 	compare := fmt.Sprintf(`m(%s) = "%d"`, quote(key), revision)
-	if _, err := e.txn(ctx, []string{compare}, []string{"del " + quote(key)}, 0); err != nil {
+	if _, err := e.txn(ctx, []string{compare}, []string{"del " + quote(key)}); err != nil {
 		return fmt.Errorf("delete %s: %w", key, err)
 	}
 	return nil

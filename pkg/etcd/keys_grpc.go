@@ -1,48 +1,16 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 )
-
-// Get implements [Keys].
-func (c *Client) Get(ctx context.Context, r Range) (Batch, error) {
-	most := grpc.MaxCallRecvMsgSize(cmp.Or(r.MaxBytes, math.MaxInt32))
-	answer, err := pb.NewKVClient(c.raw.ActiveConnection()).Range(ctx, r.request(), most)
-	if r.MaxBytes > 0 && status.Code(err) == codes.ResourceExhausted {
-		return Batch{}, fmt.Errorf("%w: %w", ErrLargeAnswer, err)
-	}
-	return batchOf(answer), err
-}
-
-// GetMany implements [Keys].
-func (c *Client) GetMany(ctx context.Context, ranges []Range) ([]Batch, error) {
-	gets := make([]*pb.RequestOp, len(ranges))
-	for i, r := range ranges {
-		gets[i] = &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: r.request()}}
-	}
-	answer, err := pb.NewKVClient(c.raw.ActiveConnection()).Txn(ctx, &pb.TxnRequest{Success: gets}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
-	if err != nil {
-		return nil, err
-	}
-	batches := make([]Batch, len(ranges))
-	for i, response := range answer.Responses {
-		batches[i] = batchOf(response.GetResponseRange())
-	}
-	return batches, nil
-}
 
 func (r Range) request() *pb.RangeRequest {
 	return &pb.RangeRequest{
@@ -63,11 +31,11 @@ func recordOf(kv *mvccpb.KeyValue) Record {
 }
 
 // pageSize begins with few keys. Their size shows how many fit in the next answer.
-func (c *Client) pageSize(last []Record) (keys int64, maxBytes int) {
+func (c *Client) pageSize(last []Record) (keys int64) {
 	if len(last) == 0 {
-		return firstPageKeys, largestPage
+		return firstPageKeys
 	}
-	return min(pageKeys, keysIn(pageBytes, last)), largestPage
+	return min(pageKeys, keysIn(pageBytes, last))
 }
 
 // Bounds implements [Keys]. It takes one request as long as the floor that it has found last can still be read.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -19,25 +18,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
-
-// delivery is how a member is asked to send an answer of a watch, which has up to 1000 revisions of any size.
-//
-// Fragments limit the memory. But the time that a member needs to cut them grows with the square of the changes in each
-// (sendFragments in server/etcdserver/api/v3rpc/watch.go), and that is minutes if many Events have expired together.
-type delivery int
-
-const (
-	wholeIfSmall delivery = iota
-	inFragments
-	wholeAnyway
-)
-
-const (
-	smallAnswer     = 32 << 20
-	crowdedFragment = 5000 // changes
-)
-
-var errCrowded = errors.New("the fragments have too many changes")
 
 // AllChanges implements [Keys]. It needs no sign of progress, because every revision changes a key.
 func (c *Client) AllChanges(ctx context.Context, first, last int64, each func(Event)) (err error) {
@@ -58,11 +38,12 @@ func (c *Client) AllChanges(ctx context.Context, first, last int64, each func(Ev
 	return errors.Join(err, watchErr)
 }
 
-// watch doesn't use clientv3's watch, which takes an answer of any size, and joins its fragments in memory.
+// watch asks for no fragments. They save the member little memory, and its time to cut them grows with the square of the changes
+// in each (sendFragments in server/etcdserver/api/v3rpc/watch.go). That is minutes if many Events have expired together.
 func (c *Client) watch(ctx context.Context, request watchRequest, each func(watchAnswer) bool) error {
-	for way := wholeIfSmall; ; {
+	for {
 		from := request.from
-		err := c.watchStream(ctx, request, way, func(answer watchAnswer) bool {
+		err := c.watchStream(ctx, request, func(answer watchAnswer) bool {
 			if n := len(answer.changes); n > 0 {
 				request.from = answer.changes[n-1].ModRevision + 1
 			}
@@ -71,10 +52,6 @@ func (c *Client) watch(ctx context.Context, request watchRequest, each func(watc
 		switch {
 		case err == nil:
 			return nil
-		case way == wholeIfSmall && status.Code(err) == codes.ResourceExhausted:
-			way = inFragments
-		case errors.Is(err, errCrowded):
-			way = wholeAnyway
 		case status.Code(err) == codes.Unavailable && request.from > from: // a connection that has worked may come back
 		default:
 			return fmt.Errorf("read etcd at revision %d: %w", request.from, err)
@@ -87,17 +64,16 @@ func (c *Client) watch(ctx context.Context, request watchRequest, each func(watc
 
 // watchStream is one watch on a stream of its own, because progress depends on all watches of a stream. Each answer that it
 // passes on has whole revisions.
-func (c *Client) watchStream(ctx context.Context, request watchRequest, way delivery, each func(watchAnswer) bool) error {
+func (c *Client) watchStream(ctx context.Context, request watchRequest, each func(watchAnswer) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := c.openWatch(ctx, request, way)
+	stream, err := c.openWatch(ctx, request)
 	if err != nil {
 		return err
 	}
 	if request.askAfter > 0 {
 		go askForProgress(ctx, stream, request.askAfter)
 	}
-	var changes []Event
 	for {
 		response, err := stream.Recv()
 		switch {
@@ -112,32 +88,19 @@ func (c *Client) watchStream(ctx context.Context, request watchRequest, way deli
 			return fmt.Errorf("the member ended the watch: %s", response.CancelReason)
 		case response.Created:
 			continue
-		case response.Fragment && len(response.Events) > crowdedFragment:
-			return errCrowded
 		}
-		for _, event := range response.Events {
-			changes = append(changes, Event{recordOf(event.Kv), event.Type == mvccpb.Event_DELETE})
+		changes := make([]Event, len(response.Events))
+		for i, event := range response.Events {
+			changes[i] = Event{recordOf(event.Kv), event.Type == mvccpb.Event_DELETE}
 		}
-		whole := len(changes)
-		for response.Fragment && whole > 0 && changes[whole-1].ModRevision == changes[len(changes)-1].ModRevision {
-			whole-- // the next fragment may have more of the last revision
-		}
-		if response.Fragment && whole == 0 {
-			continue
-		}
-		if !each(watchAnswer{changes: changes[:whole], revision: response.Header.GetRevision()}) {
+		if !each(watchAnswer{changes: changes, revision: response.Header.GetRevision()}) {
 			return nil
 		}
-		changes = slices.Clone(changes[whole:])
 	}
 }
 
-func (c *Client) openWatch(ctx context.Context, request watchRequest, way delivery) (pb.Watch_WatchClient, error) {
-	most := math.MaxInt32
-	if way == wholeIfSmall {
-		most = smallAnswer
-	}
-	stream, err := pb.NewWatchClient(c.raw.ActiveConnection()).Watch(ctx, grpc.MaxCallRecvMsgSize(most))
+func (c *Client) openWatch(ctx context.Context, request watchRequest) (pb.Watch_WatchClient, error) {
+	stream, err := pb.NewWatchClient(c.raw.ActiveConnection()).Watch(ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +108,7 @@ func (c *Client) openWatch(ctx context.Context, request watchRequest, way delive
 	if request.key == "" || isPrefix(request.key) {
 		keys = Prefix(request.key)
 	}
-	create := &pb.WatchCreateRequest{Key: []byte(keys.start()), RangeEnd: []byte(keys.End), StartRevision: request.from, Fragment: way == inFragments}
+	create := &pb.WatchCreateRequest{Key: []byte(keys.start()), RangeEnd: []byte(keys.End), StartRevision: request.from}
 	if err := stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}); err != nil && !errors.Is(err, io.EOF) {
 		return nil, err // after io.EOF, Recv has the reason
 	}

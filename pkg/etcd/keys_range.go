@@ -2,17 +2,15 @@ package etcd
 
 import (
 	"context"
-	"errors"
 	"iter"
 )
 
-// The limits of one answer of [ReadRange]. A member builds an answer in memory, and nothing shows the size of a value in advance.
+// The limits of one answer of [ReadRange]. A large member gives fewer keys: see [Budget].
 const (
-	firstPageKeys = 32 // a value can have 1.5 MiB
+	firstPageKeys = 32
 	pageKeys      = 1000
 	pageKeysOnly  = 10_000 // without their values
 	pageBytes     = 4 << 20
-	largestPage   = 32 << 20 // limits the memory for large values that follow small ones
 )
 
 // ReadRange yields the keys of a range in order, and keeps only one answer in memory. It asks for perRequest keys at a
@@ -24,7 +22,7 @@ func ReadRange(ctx context.Context, keys Keys, r Range, perRequest int64) iter.S
 		pages := &pager{keys: keys, whole: r, perRequest: perRequest, request: r}
 		pages.choosePage(nil)
 		for more := true; more; {
-			batch, err := pages.get(ctx)
+			batch, err := keys.Get(ctx, pages.request)
 			if err != nil {
 				yield(Record{}, err)
 				return
@@ -55,9 +53,7 @@ type pager struct {
 	last  string // the last key that was read
 	forks []fork // of last, the shallowest first
 	depth int    // of the fork that the request's end is in
-
-	// Large values are somewhere in the last answer that was refused. Up to its end, a page has at most narrowLimit keys.
-	narrowUntil, narrowLimit int64
+	most  int64  // keys that the member gives at once; 0 until it has given fewer than it was asked for
 }
 
 // fork is a prefix of the last key that earlier keys continue with another byte, such as /registry/pods/.
@@ -67,38 +63,19 @@ type fork struct {
 	index int64 // how many keys were read before that key
 }
 
-// get sends the request, with fewer keys if its answer is too large.
-func (p *pager) get(ctx context.Context) (Batch, error) {
-	for {
-		request := p.request
-		if request.Limit == 1 {
-			request.MaxBytes = p.whole.MaxBytes
-		}
-		batch, err := p.keys.Get(ctx, request)
-		if !errors.Is(err, ErrLargeAnswer) || request.Limit == 1 || p.whole.MaxBytes > 0 {
-			return batch, err
-		}
-		p.narrowUntil, p.narrowLimit = p.read+request.Limit, max(request.Limit/8, 1)
-		p.request.Limit = min(p.narrowLimit, firstPageKeys)
-	}
-}
-
 // choosePage sets the size of the request that follows an answer with the records last.
 func (p *pager) choosePage(last []Record) {
-	p.request.Limit, p.request.MaxBytes = p.keys.pageSize(last)
+	p.request.Limit = p.keys.pageSize(last)
 	if p.perRequest > 0 {
 		p.request.Limit = p.perRequest
 	} else if p.whole.KeysOnly {
 		p.request.Limit = pageKeysOnly
 	}
-	if p.read < p.narrowUntil {
-		p.request.Limit = min(p.request.Limit, p.narrowLimit)
+	if p.most > 0 {
+		p.request.Limit = min(p.request.Limit, p.most)
 	}
 	if p.whole.Limit > 0 {
 		p.request.Limit = min(p.request.Limit, p.whole.Limit-p.read)
-	}
-	if p.whole.MaxBytes > 0 {
-		p.request.MaxBytes = p.whole.MaxBytes
 	}
 }
 
@@ -120,6 +97,9 @@ func (p *pager) advance(batch Batch) bool {
 		p.left = batch.Count
 	}
 	got := int64(len(batch.Records))
+	if batch.More && got < p.request.Limit {
+		p.most = got
+	}
 	p.left -= got
 	for _, record := range batch.Records {
 		p.pass(record.Key)
@@ -164,17 +144,19 @@ func (p *pager) pass(key string) {
 	p.last, p.read = key, p.read+1
 }
 
-// An end is near enough if it is nearPages away, or nearKeys. Counting a key takes about a thirtieth of the time of sending it.
+// An end is near enough if it is nearPages away, or within both nearKeys and farPages. Counting a key takes about a thirtieth
+// of the time of sending it.
 const (
 	nearPages = 4
 	nearKeys  = 10_000
+	farPages  = 50
 )
 
 // chooseEnd sets an end that is about two pages away, if the next keys are as dense as the last. It takes the deepest fork that
 // has filled a page, up to a depth.
 func (p *pager) chooseEnd(deepest int) {
 	p.request.End = p.whole.End
-	if p.left <= max(nearPages*p.request.Limit, nearKeys) {
+	if p.left <= max(nearPages*p.request.Limit, min(nearKeys, farPages*p.request.Limit)) {
 		return
 	}
 	for i := len(p.forks) - 1; i >= 0; i-- {

@@ -16,7 +16,7 @@ type sortedKeys struct {
 	keys              []string
 	size              func(key string) int // of a value; nil for none
 	requests, counted int
-	refused           int // answers, for their size
+	most              int64 // keys in an answer; 0 for the Limit
 }
 
 func (s *sortedKeys) Get(_ context.Context, r etcd.Range) (etcd.Batch, error) {
@@ -26,16 +26,14 @@ func (s *sortedKeys) Get(_ context.Context, r etcd.Range) (etcd.Batch, error) {
 		end, _ = slices.BinarySearch(s.keys, r.End)
 	}
 	s.requests, s.counted = s.requests+1, s.counted+end-from
-	batch, bytes := etcd.Batch{Count: int64(end - from), More: int64(end-from) > r.Limit}, 0
+	if s.most > 0 {
+		r.Limit = min(r.Limit, s.most)
+	}
+	batch := etcd.Batch{Count: int64(end - from), More: int64(end-from) > r.Limit}
 	for _, key := range s.keys[from:min(end, from+int(r.Limit))] {
 		record := etcd.Record{Key: key}
 		if s.size != nil {
 			record.Value = make([]byte, s.size(key))
-		}
-		bytes += len(record.Value)
-		if r.MaxBytes > 0 && bytes > r.MaxBytes {
-			s.refused++
-			return etcd.Batch{}, etcd.ErrLargeAnswer
 		}
 		batch.Records = append(batch.Records, record)
 	}
@@ -113,29 +111,15 @@ func TestReadRangeReadsEveryKey(t *testing.T) {
 	}
 }
 
-func TestReadRangeAsksForLessOfLargeValues(t *testing.T) {
+func TestReadRangeTakesShortAnswers(t *testing.T) {
 	t.Parallel()
-	member := &sortedKeys{size: func(key string) int { return map[byte]int{'a': 10, 'b': 1 << 20, 'c': 33 << 20}[key[0]] }}
-	for i := range 100 {
-		member.keys = append(member.keys, fmt.Sprintf("%c%02d", 'a'+i/50, i))
+	member := &sortedKeys{most: 15}
+	for i := range 60_000 {
+		member.keys = append(member.keys, fmt.Sprintf("/registry/secrets/shop/%05d", i))
 	}
-	member.keys = append(member.keys, "c")
-	if got := member.read(t, etcd.Range{End: etcd.NoEnd}, 0); !slices.Equal(got, member.keys) {
-		t.Errorf("read %q", got)
-	}
-}
-
-// A member builds a whole answer before it is refused, so each refusal may cost it a gigabyte.
-func TestReadRangeRemembersThatLargeValuesAreAhead(t *testing.T) {
-	t.Parallel()
-	for _, small := range []int{100, 500, 950} {
-		member := &sortedKeys{size: func(key string) int { return map[byte]int{'a': 10, 'b': 1 << 20}[key[0]] }}
-		for i := range small + 70 {
-			member.keys = append(member.keys, fmt.Sprintf("%c%04d", 'a'+min(i/small, 1), i))
-		}
-		if got := member.read(t, etcd.Range{End: etcd.NoEnd}, 0); !slices.Equal(got, member.keys) || member.refused > 2 {
-			t.Errorf("after %d small values: read %d keys of %d, and refused %d answers", small, len(got), len(member.keys), member.refused)
-		}
+	got := member.read(t, etcd.Prefix("/registry/"), 0)
+	if pages := len(member.keys) / 15; !slices.Equal(got, member.keys) || member.requests > pages*3/2 {
+		t.Errorf("read %d keys of %d with %d requests for %d pages", len(got), len(member.keys), member.requests, pages)
 	}
 }
 

@@ -103,7 +103,6 @@ func checkRanges(t *testing.T, keys etcd.Keys) {
 		"the first of all": {etcd.Range{End: etcd.NoEnd, Limit: 2}, "/a/1=new@5 /a/3=three@2", 4, nil},
 		"from the start":   {etcd.Range{End: "/a/2"}, "/a/1=new@5", 1, nil},
 		"compacted":        {etcd.Range{From: "/a/1", Revision: 2}, "", 0, rpctypes.ErrCompacted},
-		"too large":        {etcd.Range{From: "/large", MaxBytes: 5000}, "", 0, etcd.ErrLargeAnswer},
 	} {
 		for _, test.Serializable = range []bool{false, true} {
 			batch, err := keys.Get(ctx, test.Range)

@@ -31,13 +31,10 @@ type ObjectSurvey struct {
 	UnknownKeys                 []string // the first ones
 }
 
-// ReadObjects reads each key below prefix once. prefix has no slash at its end.
-func ReadObjects(ctx context.Context, client *Client, prefix string) (ObjectSurvey, error) {
+// ReadObjects reads each key below prefix once, with scan. prefix has no slash at its end.
+func ReadObjects(ctx context.Context, scan func(ctx context.Context, prefix string, each func(KeyValue)) error, prefix string) (ObjectSurvey, error) {
 	s := ObjectSurvey{Counts: map[string]int64{}}
-	err := client.Scan(ctx, prefix+"/", 0, 0, func(stored KeyValue) bool {
-		s.add(prefix, stored)
-		return true
-	})
+	err := scan(ctx, prefix+"/", func(stored KeyValue) { s.add(prefix, stored) })
 	return s, err
 }
 

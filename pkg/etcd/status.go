@@ -36,7 +36,7 @@ func (c *Client) status(ctx context.Context) (Status, error) {
 		return Status{}, err
 	}
 	now := time.Now()
-	return Status{
+	status := Status{
 		ClusterID:      ID(r.GetHeader().GetClusterId()),
 		MemberID:       ID(r.GetHeader().GetMemberId()),
 		Leader:         ID(r.Leader),
@@ -53,7 +53,9 @@ func (c *Client) status(ctx context.Context) (Status, error) {
 		Errors:         r.Errors,
 		Latency:        now.Sub(began),
 		At:             now,
-	}, nil
+	}
+	c.budget.status.Store(new(status))
+	return status, nil
 }
 
 // Quota returns the member's quota in bytes: that in its status, or before etcd 3.6 that in its metrics. It returns 0 if

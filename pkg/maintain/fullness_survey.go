@@ -64,12 +64,11 @@ func (c *Contents) describeLargest() string {
 
 // Limits of a survey.
 const (
-	firstPage     = 8 // keys; a value may have 1.5 MiB
-	largestPage   = 128
-	pageBytes     = 2 << 20
-	mostGroups    = 1000
-	mostBytes     = 256 << 20
-	largestAnswer = 32 << 20 // limits the memory for large values that follow small ones
+	firstPage   = 8 // keys; a value may have 1.5 MiB
+	largestPage = 128
+	pageBytes   = 2 << 20
+	mostGroups  = 1000
+	mostBytes   = 256 << 20
 )
 
 // SurveyContents measures the live data at the member's current revision. It counts the keys of every group, and reads as many
@@ -96,7 +95,7 @@ func SurveyContents(ctx context.Context, keys etcd.Keys, revision int64) (*Conte
 
 // readSample sends one request, which needs no quorum.
 func readSample(ctx context.Context, keys etcd.Keys, r etcd.Range) (etcd.Batch, error) {
-	r.Serializable, r.MaxBytes = true, largestAnswer
+	r.Serializable = true
 	return keys.Get(ctx, r)
 }
 

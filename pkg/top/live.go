@@ -73,6 +73,8 @@ const (
 	historyRevisions = 20_000
 	stepRevisions    = 1000
 	shortestStep     = 16
+	// largeRevisions is historyRevisions for a large member. Its steps are short, and each takes 100 ms.
+	largeRevisions = 1000
 )
 
 // readChanges widens the window backwards, step by step, because nothing shows the size of a revision in advance.
@@ -80,11 +82,12 @@ func (l *live) readChanges(ctx context.Context, floor int64) error {
 	w := &l.window
 	mostOnAverage := l.Status.DBSizeInUse / max(w.To-floor, 1)
 	for read, lastAverage := int64(0), int64(1); w.From > floor; {
-		if read >= historyBytes || w.To-w.From >= historyRevisions {
+		room := l.room(read)
+		if read >= historyBytes || room <= 0 {
 			w.Unread = w.From - floor
 			return nil
 		}
-		step := min(max(historyBytes/max(mostOnAverage, lastAverage), shortestStep), stepRevisions, w.From-floor)
+		step := min(max(historyBytes/max(mostOnAverage, lastAverage), shortestStep), stepRevisions, room, w.From-floor)
 		bytes, err := l.readStep(ctx, step)
 		if bytes == 0 && errors.Is(err, past.ErrForgotten) { // it was compacted just now
 			return nil
@@ -99,6 +102,16 @@ func (l *live) readChanges(ctx context.Context, floor int64) error {
 		read, lastAverage = read+bytes, max(bytes/step, 1)
 	}
 	return nil
+}
+
+// room returns how many revisions the next step may have, after some bytes were read. Each step of etcdctl takes a second, so
+// it can't keep to [etcd.Budget], and goes by averages.
+func (l *live) room(read int64) int64 {
+	revisions := l.window.To - l.window.From
+	if _, inPod := l.Keys.(etcd.Etcdctl); inPod || !l.Status.IsLarge() {
+		return historyRevisions - revisions
+	}
+	return min(l.Status.Room(read), largeRevisions-revisions)
 }
 
 // readStep adds revisions to the start of the window, and returns their size.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 )
 
 const (
@@ -15,15 +15,16 @@ const (
 	keysPerSnapshot = 8
 )
 
-// WorthSnapshot reports whether [Snapshot] is clearly faster than [Live]. A snapshot also has the free pages.
+// WorthSnapshot reports whether [Snapshot] is clearly faster than [Live]. A snapshot also has the free pages, but a large
+// member gives only a few keys at a time.
 func WorthSnapshot(s etcd.Status) bool {
-	return s.DBSizeInUse > smallDatabase && s.DBSize < keysPerSnapshot*s.DBSizeInUse
+	return s.DBSizeInUse > etcd.Budget || s.DBSizeInUse > smallDatabase && s.DBSize < keysPerSnapshot*s.DBSizeInUse
 }
 
 // Snapshot is [Live] by way of a snapshot, which it keeps in an encrypted temporary file in dir. For the member, that is
 // the work of a backup. It doesn't use the Reader, and counts all of the history.
 func Snapshot(ctx context.Context, client *etcd.Client, m Member, dir string, o Options) (*Report, error) {
-	db, scratch, err := source.Download{Client: client, Silence: m.Timeout, Progress: m.Progress}.Open(ctx, m.Status.DBSize, dir)
+	db, scratch, err := backup.Download{Client: client, Silence: m.Timeout, Progress: m.Progress}.Open(ctx, m.Status.DBSize, dir)
 	if err != nil {
 		return nil, err
 	}

@@ -223,7 +223,7 @@ func TestLiveDataIsThatOfOneRevision(t *testing.T) {
 
 func TestPagesAreSmall(t *testing.T) {
 	t.Parallel()
-	const small, large = 60_000, 40
+	const small, large = 20_000, 40
 	s := etcdtest.StartServer(t)
 	putAll(t, s, numbered("/registry/events/shop/e.%05d", small), "")
 	for _, key := range numbered("/registry/secrets/shop/%02d", large) {
@@ -240,7 +240,7 @@ func TestPagesAreSmall(t *testing.T) {
 		counted, most = counted+p.Count, max(most, bytes)
 	}}
 	r := must(Live(t.Context(), m, Options{By: ByResource}))(t)
-	if r.Total.Objects != small+large+1 || most > 32<<20 || counted > 10*small {
+	if r.Total.Objects != small+large+1 || most > etcd.Budget || counted > 20*small {
 		t.Errorf("%d keys; the largest page had %d bytes; the member counted %d keys", r.Total.Objects, most, counted)
 	}
 }

@@ -13,11 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
 
-const (
-	systemPods = "/registry/pods/kube-system/"
-	// maxSystemPods limits how many keys are listed. A DaemonSet has a pod for each node.
-	maxSystemPods = 20_000
-)
+const systemPods = "/registry/pods/kube-system/"
 
 // kubeadmPods reads from etcd, which needs no quorum for it, one control plane node's name and its static pods. ok is
 // false unless it is seen that kubeadm has made the cluster; also if Cluster API owns it, or its etcd is external. node
@@ -27,7 +23,7 @@ func kubeadmPods(ctx context.Context, kv clientv3.KV) (node string, pods []corev
 	if get("/registry/configmaps/kube-system/kubeadm-config") == nil {
 		return "", nil, false
 	}
-	keys, err := kv.Get(ctx, systemPods, clientv3.WithPrefix(), clientv3.WithKeysOnly(), clientv3.WithSerializable(), clientv3.WithLimit(maxSystemPods))
+	keys, err := kv.Get(ctx, systemPods+"kube-apiserver-", clientv3.WithPrefix(), clientv3.WithKeysOnly(), clientv3.WithSerializable(), clientv3.WithLimit(1))
 	if err != nil {
 		return "", nil, true
 	}

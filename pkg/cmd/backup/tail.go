@@ -244,6 +244,7 @@ func (o *tailOptions) live(ctx context.Context, c *connect.Cluster, sources []et
 	o.EndStep()
 	err = backup.Capture(ctx, backup.Point{Revision: r.after, Time: asked}, backup.CaptureOptions{
 		Sources: sources, Timeout: o.Timeout, Logger: o.Log,
+		Scratch: func() (string, error) { return source.ScratchDir(o.ScratchDir) },
 		OnEvent: func(e backup.CaptureEvent) {
 			if e.Lost != nil {
 				o.Noticef("connection lost (%v); trying another member", e.Lost)

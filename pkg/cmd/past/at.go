@@ -136,7 +136,7 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 		case c == nil:
 			err = o.openAPIServer(searching, registry.Object{})
 		default:
-			defer func() { err = errors.Join(err, c.Close()) }()
+			defer func() { err = errors.Join(err, c.Close(), o.spared.Close(ctx)) }()
 			err = o.readFrom(searching, c)
 		}
 		if err != nil {
@@ -234,7 +234,7 @@ func (o *atOptions) readFrom(ctx context.Context, c *connect.Cluster) error {
 	if prefix := collect.KeyPrefix(c); prefix != "" && o.spec.Prefix == "" {
 		o.spec.Prefix = strings.TrimSuffix(prefix, "/") + "/"
 	}
-	o.AddEtcd(&o.spec, c, live)
+	o.AddEtcd(&o.spec, c, o.spare(live, false))
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -47,21 +48,28 @@ func (o *objectOptions) env(ctx context.Context, cluster *connect.Cluster) (unde
 	if err != nil {
 		return undelete.Env{}, err
 	}
-	live = o.spare(live)
+	live = o.spare(live, true)
 	o.AddEtcd(&o.spec, cluster, live)
 	env.Etcd, env.Spec, env.Access, env.OtherEtcds = live, o.spec, accessTo(cluster), inOtherEtcds(cluster)
 	env.Clients.Servers = func() (undelete.Servers, error) { return o.servers(cluster.Kubernetes) }
 	return env, nil
 }
 
-// spare lets a member's long history be read from a snapshot, unless etcdctl would have to send that.
-func (o *objectOptions) spare(member undelete.Etcd) undelete.Etcd {
+// spare lets what is too much for a member be read from a snapshot, unless etcdctl would have to send that. The caller closes
+// o.spared. If shown is false, the screen belongs to another program meanwhile.
+func (o *objectOptions) spare(member undelete.Etcd, shown bool) undelete.Etcd {
 	live, _ := member.(past.Live)
 	client, direct := live.Client.(*etcd.Client)
 	if !direct {
 		return member
 	}
-	o.spared = o.spec.Spare(source.Download{Client: client, Silence: max(o.Timeout, time.Minute), Progress: func(bytes int64) { o.Transferred(bytes, 0) }})
+	spec, download := o.spec, backup.Download{Client: client, Silence: max(o.Timeout, time.Minute)}
+	if shown {
+		download.Progress = func(bytes int64) { o.Transferred(bytes, 0) }
+	} else {
+		spec.Step = nil
+	}
+	o.spared = spec.Spare(download)
 	return o.spared
 }
 

@@ -95,7 +95,7 @@ func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, targ
 		if err != nil {
 			return err
 		}
-		o.AddEtcd(&o.spec, cluster, past.Decrypt(live, o.keys))
+		o.AddEtcd(&o.spec, cluster, past.Decrypt(o.spare(live, true), o.keys))
 	}
 	edits, err := source.History(ctx, o.spec, target.Key(), o.moment, o.last, func(edit past.Edit) bool { return o.status || !edit.StatusOnly })
 	if _, ok := errors.AsType[*source.OrderError](err); ok {

@@ -227,7 +227,11 @@ func (p *poll) hash(ctx context.Context, v voter, revision int64) (etcd.Hash, er
 		return hash, err
 	}
 	hash.Hash = crc32.ChecksumIEEE(fmt.Append(nil, hash.Hash, first.Hash))
-	if !slices.ContainsFunc(p.voters, func(v voter) bool { return v.Client == nil }) {
+	// Only a watch names those. It makes a member hold all changes since, so a large one is spared.
+	unwatched := func(v voter) bool {
+		return v.Client == nil || v.status.Revision-hash.CompactRevision > v.status.Room(0)/2
+	}
+	if !slices.ContainsFunc(p.voters, unwatched) {
 		hash.Hash, err = addReplaced(ctx, hash.Hash, v.Client, hash.CompactRevision+1)
 	}
 	return hash, err

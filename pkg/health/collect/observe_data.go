@@ -11,10 +11,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 )
 
 // probeEndpoints adds whether etcd has no namespace, although it has the flags of kubeadm's etcd on a control plane node.
@@ -144,5 +146,7 @@ func (o Observer) Objects(ctx context.Context) health.Fact[etcd.ObjectSurvey] {
 	defer cancel()
 	reading, cancel := context.WithTimeout(ctx, surveyTime)
 	defer cancel()
-	return health.FactOf(etcd.ReadObjects(reading, client, keyPrefix(finding, o.Cluster, client)))
+	member := source.Spec{}.Spare(backup.Download{Client: client, Silence: max(o.Timeout, time.Minute)})
+	defer member.Close(ctx) //nolint:errcheck // its snapshot was only read
+	return health.FactOf(etcd.ReadObjects(reading, member.Scan, keyPrefix(finding, o.Cluster, client)))
 }

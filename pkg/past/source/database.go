@@ -3,12 +3,9 @@ package source
 import (
 	"context"
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
@@ -61,20 +58,4 @@ func (d dataDir) readDatabase(ctx context.Context, read func(*snapshot.Database)
 		return f.failed(err)
 	}
 	return nil
-}
-
-// OpenStream copies a snapshot into an encrypted temporary file in dir, and opens its database. The caller closes the
-// file, unless there is an error.
-func OpenStream(ctx context.Context, stream io.Reader, dir string) (db *snapshot.Database, _ *durable.Scratch, err error) {
-	scratch, err := durable.NewScratch(dir)
-	if err != nil {
-		return nil, nil, err
-	}
-	if err = parallel.Copy(ctx, stream, scratch); err == nil {
-		db, err = snapshot.OpenDatabase(ctx, scratch, scratch.Size())
-	}
-	if err != nil {
-		return nil, nil, errors.Join(err, scratch.Close())
-	}
-	return db, scratch, nil
 }

@@ -5,161 +5,204 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"iter"
 	"strings"
 	"sync"
-	"time"
+	"sync/atomic"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// This part of the package reads a running member through a snapshot, where that is less work for it.
-
-// spareRoom stays free on the disk, which etcd may be using too.
-const spareRoom = 512 << 20
-
-// Download says how to take a snapshot of a member that is only needed for a moment.
-type Download struct {
-	Client   *etcd.Client
-	Silence  time.Duration // the longest wait for the member
-	Progress func(bytes int64)
-}
-
-// Open is [OpenStream] for the member, whose database has size bytes.
-func (d Download) Open(ctx context.Context, size int64, dir string) (*snapshot.Database, *durable.Scratch, error) {
-	if err := restore.CheckFree("the snapshot", size+spareRoom, dir); err != nil {
-		return nil, nil, err
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	silence := time.AfterFunc(d.Silence, func() { cancel(fmt.Errorf("the member has sent nothing for %s", d.Silence)) })
-	defer silence.Stop()
-	stream, err := d.Client.Snapshot(ctx)
-	if err != nil {
-		return nil, nil, errors.Join(context.Cause(ctx), err)
-	}
-	defer stream.Close() //nolint:errcheck // reading it to its end has checked it
-	db, scratch, err := OpenStream(ctx, &progressReader{Reader: stream, report: func(bytes int64) {
-		silence.Reset(d.Silence)
-		d.Progress(bytes)
-	}}, dir)
-	if err != nil {
-		return nil, nil, errors.Join(context.Cause(ctx), err)
-	}
-	return db, scratch, nil
-}
-
-// progressReader reports how many bytes were read so far.
-type progressReader struct {
-	io.Reader
-	report func(bytes int64)
-	bytes  int64
-}
-
-func (r *progressReader) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p)
-	r.bytes += int64(n)
-	r.report(r.bytes)
-	return n, err
-}
+// This part of the package reads a running member through a snapshot, where a watch would exceed [etcd.Budget], or where that
+// is less work.
 
 // likeWatching returns the size of a snapshot that costs a member as much CPU as a watch of a number of revisions.
 func likeWatching(revisions int64) (bytes int64) { return revisions * revisions / 4 }
 
-// Spared is a running member that is spared the watches of a [past.LongHistory]. Their changes come from one snapshot.
+// Spared is a running member whose large or long history, and whose long ranges, come from a snapshot.
 type Spared struct {
 	past.Live
 	spec     Spec
-	download Download
+	download backup.Download
+	asked    atomic.Int64 // keys that the member was asked for since the last snapshot
 
-	mu      sync.Mutex
-	failed  bool
-	file    *durable.Scratch // nil until there is a snapshot
-	history struct{ floor, head int64 }
+	mu     sync.Mutex
+	newest *memberCopy // nil until there is a snapshot
+	failed error       // why none can be taken
+	noted  bool        // the user knows that
+}
+
+// memberCopy is a snapshot of a member.
+type memberCopy struct {
+	file        *durable.Scratch
+	floor, head int64
+	users       atomic.Int64                 // its readers, and the Spared while it is the newest
+	records     atomic.Pointer[past.Records] // nil until a range needs them
+}
+
+func (c *memberCopy) has(revision int64) bool {
+	return c != nil && c.floor <= revision && revision <= c.head
+}
+
+// use returns c for one more user, who releases it.
+func (c *memberCopy) use() *memberCopy {
+	c.users.Add(1)
+	return c
+}
+
+// release deletes the snapshot after its last user. c may be nil.
+func (c *memberCopy) release(ctx context.Context) error {
+	if c == nil || c.users.Add(-1) > 0 {
+		return nil
+	}
+	return c.file.CloseGently(ctx)
 }
 
 // Spare returns a member as a source. The caller closes it.
-func (s Spec) Spare(d Download) *Spared {
+func (s Spec) Spare(d backup.Download) *Spared {
 	return &Spared{Live: past.Live{Client: d.Client}, spec: s, download: d}
 }
 
 // Close deletes the snapshot. s may be nil.
 func (s *Spared) Close(ctx context.Context) error {
-	if s == nil || s.file == nil {
+	if s == nil {
 		return nil
 	}
-	return s.file.CloseGently(ctx)
-}
-
-// Changes implements [past.Source]. A single key is always watched, because its changes seldom fill more than one answer.
-func (s *Spared) Changes(ctx context.Context, key string, from, to int64) iter.Seq2[past.Change, error] {
-	return func(yield func(past.Change, error) bool) {
-		if !strings.HasSuffix(key, "/") || !s.keeps(ctx, from, to) {
-			s.Live.Changes(ctx, key, from, to)(yield)
-			return
-		}
-		last := min(to, s.history.head)
-		switch err := s.readKept(ctx, key, from, last, yield); {
-		case err == nil:
-			s.Live.Changes(ctx, key, last+1, to)(yield)
-		case !errors.Is(err, errEnoughChanges):
-			yield(past.Change{}, fmt.Errorf("read etcd's snapshot: %w", err))
-		}
-	}
-}
-
-// keeps reports whether a snapshot has the first of some revisions. It takes one if that is worth it.
-func (s *Spared) keeps(ctx context.Context, from, to int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.file == nil && !s.failed && to-from >= past.LongHistory {
-		if err := s.take(ctx, to-from); err != nil && ctx.Err() == nil {
-			s.failed = true
-			s.spec.warn(warning.Note(warning.Detour, "etcd's long history is watched, which slows the member down, because a snapshot has failed: %s",
-				etcd.Shorten(err)))
-		}
-	}
-	return s.file != nil && s.history.floor < from && from <= s.history.head
+	last := s.newest
+	s.newest = nil
+	return last.release(ctx)
 }
 
-// take takes a snapshot, unless it is less work to watch a number of revisions.
-func (s *Spared) take(ctx context.Context, revisions int64) error {
-	bounded, cancel := context.WithTimeout(ctx, s.download.Silence)
-	defer cancel()
-	status, err := s.download.Client.Status(bounded)
-	if err != nil || status.DBSize > likeWatching(revisions) {
+// take replaces the snapshot, unless one has failed before. The caller holds the lock.
+func (s *Spared) take(ctx context.Context) (err error) {
+	if s.failed != nil {
+		return s.failed
+	}
+	defer func() {
+		if ctx.Err() == nil {
+			s.failed = err
+		}
+	}()
+	size, err := s.size(ctx)
+	if err != nil {
 		return err
 	}
 	dir, err := ScratchDir(s.spec.Scratch)
 	if err != nil {
 		return err
 	}
-	s.spec.step("taking a snapshot of etcd's long history")
+	s.spec.step("taking a snapshot of etcd")
 	defer s.spec.step("reading the history")
-	db, file, err := s.download.Open(ctx, status.DBSize, dir)
+	db, file, err := s.download.Open(ctx, size, dir)
 	if err != nil {
 		return err
 	}
-	s.file, s.history.floor, s.history.head = file, db.CompactRevision, db.Revision
-	return nil
+	old := s.newest
+	s.newest = (&memberCopy{file: file, floor: max(db.CompactRevision, 1), head: db.Revision}).use()
+	s.asked.Store(0)
+	return old.release(ctx)
+}
+
+// size returns that of a snapshot.
+func (s *Spared) size(ctx context.Context) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.download.Silence)
+	defer cancel()
+	status, err := s.download.Client.Status(ctx)
+	return status.DBSize, err
+}
+
+// Changes implements [past.Source].
+func (s *Spared) Changes(ctx context.Context, key string, from, to int64) iter.Seq2[past.Change, error] {
+	return func(yield func(past.Change, error) bool) {
+		for next := from; next <= to; {
+			kept, err := s.copyForChanges(ctx, key, next, to)
+			if err != nil {
+				yield(past.Change{}, err)
+				return
+			}
+			if kept == nil {
+				s.Live.Changes(ctx, key, next, to)(yield)
+				return
+			}
+			err = errors.Join(kept.readChanges(ctx, key, next, min(to, kept.head), yield), kept.release(ctx))
+			if err != nil {
+				if !errors.Is(err, errEnoughChanges) {
+					yield(past.Change{}, fmt.Errorf("read etcd's snapshot: %w", err))
+				}
+				return
+			}
+			next = kept.head + 1
+		}
+	}
+}
+
+// copyForChanges returns a snapshot that has the first of some revisions, or nil if they are to be watched.
+func (s *Spared) copyForChanges(ctx context.Context, key string, from, to int64) (*memberCopy, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.newest.has(from) {
+		return s.newest.use(), nil
+	}
+	risk := s.download.Client.CheckWatch(ctx, key, from)
+	if risk == nil && !s.isLong(ctx, key, to-from) {
+		return nil, nil
+	}
+	err := s.take(ctx)
+	switch forbidden := errors.Is(err, etcd.ErrPermission) || errors.Is(err, rpctypes.ErrPermissionDenied); {
+	case err == nil && s.newest.has(from):
+		return s.newest.use(), nil
+	case err == nil: // it is compacted, as the watch will say
+		return nil, nil
+	case ctx.Err() != nil:
+		return nil, err
+	case risk == nil || forbidden: // only the role root gets a snapshot
+		if !s.noted {
+			s.spec.warn(warning.Note(warning.Detour, "etcd's history is watched, which takes the member's time and memory, because a snapshot has failed: %s",
+				etcd.Shorten(err)))
+		}
+		s.noted = true
+		return nil, nil
+	case errors.Is(risk, etcd.ErrLargeHistory):
+		return nil, command.WithHint(fmt.Errorf("%w, and a snapshot has failed: %w", risk, err),
+			"if there is no room for it, choose another folder: %s", rerun.Set("--scratch-dir", rerun.Dir))
+	}
+	return nil, fmt.Errorf("read etcd's history: %w", risk)
+}
+
+// isLong reports whether a snapshot is less work than a watch. The changes of a single key seldom fill more than one answer.
+func (s *Spared) isLong(ctx context.Context, key string, revisions int64) bool {
+	if !strings.HasSuffix(key, "/") || revisions < past.LongHistory {
+		return false
+	}
+	size, err := s.size(ctx)
+	return err == nil && size <= likeWatching(revisions)
 }
 
 var errEnoughChanges = errors.New("no more changes are wanted")
 
-// readKept yields the snapshot's changes of the keys that begin with prefix.
-func (s *Spared) readKept(ctx context.Context, prefix string, from, to int64, yield func(past.Change, error) bool) error {
-	db, err := snapshot.OpenDatabase(ctx, s.file, s.file.Size()) // each serves one reader at a time
+// readChanges yields the changes of a key, or of the keys that begin with it if it ends with a slash.
+func (c *memberCopy) readChanges(ctx context.Context, key string, from, to int64, yield func(past.Change, error) bool) error {
+	db, err := snapshot.OpenDatabase(ctx, c.file, c.file.Size()) // each serves one reader at a time
 	if err != nil {
 		return err
 	}
+	matches, wanted := bytes.Equal, []byte(key)
+	if strings.HasSuffix(key, "/") {
+		matches = bytes.HasPrefix
+	}
 	return db.Records(ctx, from, to, func(r snapshot.Record, _ []byte) error {
-		if !bytes.HasPrefix(r.Key, []byte(prefix)) {
+		if !matches(r.Key, wanted) {
 			return nil
 		}
 		kv := past.KeyValue{Key: string(r.Key), Value: bytes.Clone(r.Value), CreateRevision: r.Created, ModRevision: r.Revision, Lease: r.Lease}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -104,7 +105,7 @@ func (p *Period) fetchBase(ctx context.Context, dir string) (err error) {
 		return err
 	}
 	defer stream.Close() //nolint:errcheck // reading it to its end has checked it
-	if p.base, p.scratch, err = OpenStream(ctx, stream, dir); err != nil {
+	if p.base, p.scratch, err = backup.OpenStream(ctx, stream, dir); err != nil {
 		return fmt.Errorf("read base: %w", err)
 	}
 	return nil
