@@ -84,6 +84,7 @@ func (d *Digest) Read(log []byte, since time.Time) {
 	var now time.Time
 	for text := range bytes.Lines(log) {
 		line := Parse(string(text))
+		line.Text, line.Error = ends(line.Text), ends(line.Error)
 		now = cmp.Or(line.At, now)
 		line.At = now
 		line.Level = cmp.Or(line.Level, d.levelOfPlain(line))
@@ -100,6 +101,16 @@ func (d *Digest) Read(log []byte, since time.Time) {
 	for i, m := range d.Messages { // only now, because that is slow
 		d.Messages[i].Text, d.Messages[i].Example = input.HideSecrets(m.Text), tail(m.Example)
 	}
+}
+
+// ends returns a text without its middle if it is very long, because patterns take up to 2 s for each MB. Much more is kept than
+// is shown, so that a secret which reaches into the shown part is still recognised. The longest private keys have 7 kB.
+func ends(text string) string {
+	const kept = 16 << 10
+	if len(text) <= 2*kept {
+		return text
+	}
+	return strings.ToValidUTF8(text[:kept]+"…"+text[len(text)-kept:], "")
 }
 
 // levelOfPlain returns the level of a line that has none. Of the kernel, only warnings and errors are asked for.

@@ -132,6 +132,24 @@ func TestADigestHasNoSecrets(t *testing.T) {
 	}
 }
 
+func TestALongLineIsAsFastAsUsualOnes(t *testing.T) {
+	read := func(text []byte) (logs.Digest, time.Duration) {
+		d, began := logs.Digest{Program: logs.Etcd}, time.Now()
+		d.Read(text, time.Time{})
+		return d, time.Since(began)
+	}
+	long := log("0 warn token=swordfish " + strings.Repeat("https://a:b ", 200_000) + "password=swordfish is wrong")
+	line := string(log("0 warn apply request took too long"))
+	_, usual := read([]byte(strings.Repeat(line, len(long)/len(line))))
+	d, took := read(long)
+	if took > 2*usual+300*time.Millisecond {
+		t.Errorf("it took %s, and usual lines of that size %s", took, usual)
+	}
+	if text := fmt.Sprint(d); strings.Contains(text, "swordfish") || len(d.Messages) != 1 || !strings.HasSuffix(d.Messages[0].Example, "is wrong") {
+		t.Error(text)
+	}
+}
+
 func FuzzDigest(f *testing.F) {
 	f.Add(log(`0 warn slow|,"took":"1s"`))
 	f.Add([]byte("1772366409.1 n kernel: I/O error, dev vda\nE0301 1:1 1 a.go:1] \"a\" err=\"b\"\n"))
