@@ -71,9 +71,10 @@ func anyAnswers(clusters []clusterStatus) bool {
 // observeContexts asks all contexts side by side, and returns their clusters with the worst first.
 func (o *statusOptions) observeContexts(ctx context.Context, names []string) []clusterStatus {
 	found := make([][]clusterStatus, len(names))
+	logins := make(chan struct{}, mostLogins)
 	var group sync.WaitGroup
 	for i, name := range names {
-		group.Go(func() { found[i] = o.in(name).observeContext(ctx, name) })
+		group.Go(func() { found[i] = o.in(name).observeContext(ctx, name, logins) })
 	}
 	group.Wait()
 	all := slices.Concat(found...)
@@ -91,8 +92,8 @@ func (o *statusOptions) in(context string) *statusOptions {
 	return &one
 }
 
-func (o *statusOptions) observeContext(ctx context.Context, name string) []clusterStatus {
-	clusters, err := o.askContext(ctx, name)
+func (o *statusOptions) observeContext(ctx context.Context, name string, logins chan struct{}) []clusterStatus {
+	clusters, err := o.askContext(ctx, name, logins)
 	if err != nil {
 		clusters = []clusterStatus{o.notAsked(err)}
 	}
@@ -105,12 +106,12 @@ func (o *statusOptions) observeContext(ctx context.Context, name string) []clust
 
 // askContext has no [connect.Options.Offer], so it starts no pod. It leaves out the variables of etcdctl, whose certificate
 // is that of one cluster.
-func (o *statusOptions) askContext(ctx context.Context, name string) ([]clusterStatus, error) {
+func (o *statusOptions) askContext(ctx context.Context, name string, logins chan struct{}) ([]clusterStatus, error) {
 	config, err := o.ConfigOf(name)
 	if err != nil {
 		return nil, err
 	}
-	if err := logIn(ctx, config, max(o.Timeout, connect.APITimeout)); err != nil {
+	if err := logIn(ctx, config, logins, max(o.Timeout, connect.APITimeout)); err != nil {
 		return nil, err
 	}
 	search := rest.CopyConfig(config)
@@ -127,8 +128,20 @@ func (o *statusOptions) askContext(ctx context.Context, name string) ([]clusterS
 	return o.observeWith(ctx, reached, config)
 }
 
-// logIn doesn't wait for a login that needs a person, such as one in a browser.
-func logIn(ctx context.Context, config *rest.Config, limit time.Duration) error {
+// mostLogins is how many login programs run at a time. Those of the clouds each take a core for about a second.
+const mostLogins = 16
+
+// logIn doesn't wait for a login that needs a person, such as one in a browser. The limit of a program begins when it has got a
+// place in running.
+func logIn(ctx context.Context, config *rest.Config, running chan struct{}, limit time.Duration) error {
+	if config.ExecProvider != nil {
+		select {
+		case running <- struct{}{}:
+			defer func() { <-running }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err := tunnel.AwaitLogin(bounded, config)
