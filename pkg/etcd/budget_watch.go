@@ -22,7 +22,7 @@ const (
 	revisionBytes = 256 << 10
 	leastMeasured = 20 * valuesAtOnce // revisions
 	mostMeasured  = 250 * valuesAtOnce
-	hopeless      = 4 * Budget       // bytes that a history is expected to have
+	hopeless      = 2 * Budget       // bytes that a history is expected to have
 	checkLimit    = 10 * time.Second // for each request
 )
 
@@ -88,7 +88,7 @@ func (c *Client) measureHistory(ctx context.Context, from, head int64) error {
 	}()
 	known := stretch{first: head + 1, last: head}
 	for {
-		room := Status{}.Room(known.bytes + later.Load())
+		room := Status{}.Room(2 * (known.bytes + later.Load())) // the member still has the garbage of the last step
 		switch {
 		case room == 0:
 			return ErrLargeHistory
