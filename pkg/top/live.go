@@ -111,7 +111,7 @@ func (l *live) room(read int64) int64 {
 	if _, inPod := l.Keys.(etcd.Etcdctl); inPod || !l.Status.IsLarge() {
 		return historyRevisions - revisions
 	}
-	return min(l.Status.Room(read), largeRevisions-revisions)
+	return min(l.Status.Room(2*read), largeRevisions-revisions) // the member still has the garbage of the last step
 }
 
 // readStep adds revisions to the start of the window, and returns their size.

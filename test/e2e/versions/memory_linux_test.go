@@ -100,6 +100,7 @@ func fillHeavily(t *testing.T, c *clientv3.Client) (before, last int64) {
 		put("ConfigMap", namespace, "settings", "")
 	}
 	for i := range 200 {
+		put("Secret", "kube-system", fmt.Sprint("small-", i), "AAAA")
 		put("Secret", "shop", fmt.Sprint("small-", i), "AAAA")
 		put("Secret", "zoo", fmt.Sprint("large-", i), strings.Repeat("AAAA", 250_000))
 	}
