@@ -69,7 +69,7 @@ type CaptureOptions struct {
 	// Hashes asks the members for their hash after each compaction.
 	Hashes bool
 	// Scratch returns the folder for a snapshot, from which changes are read that are too large to be watched. If it is nil,
-	// they are ErrFarBehind.
+	// they are watched all the same.
 	Scratch func() (string, error)
 	// OnEvent receives what happens; it may be nil, and must not block.
 	OnEvent func(CaptureEvent)

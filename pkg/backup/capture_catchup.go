@@ -1,11 +1,9 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -22,12 +20,21 @@ const mostCatchUps = 3
 
 var errReplayed = errors.New("the changes of a snapshot have been read")
 
-// scratch is the session's CaptureOptions.Scratch.
-func (s *session) scratch() (string, error) { return cmp.Or(s.options.ScratchDir, os.TempDir()), nil }
+// catchUpIfLarge calls catchUp unless the member can bear a watch of the missed changes.
+func (f *follower) catchUpIfLarge(ctx context.Context, source etcd.Source) error {
+	if f.Scratch == nil {
+		return nil
+	}
+	err := source.Client.CheckWatch(ctx, "", max(int64(f.at.Revision), 1))
+	if errors.Is(err, etcd.ErrLargeHistory) {
+		return f.catchUp(ctx, source)
+	}
+	return err
+}
 
 // catchUp reads from a snapshot the changes that are too large to be watched. It returns errReplayed if a watch can be tried.
 func (f *follower) catchUp(ctx context.Context, source etcd.Source) (err error) {
-	if f.Scratch == nil || f.catchUps == mostCatchUps {
+	if f.catchUps == mostCatchUps {
 		return fmt.Errorf("%w: %w", ErrFarBehind, etcd.ErrLargeHistory)
 	}
 	f.catchUps++

@@ -32,10 +32,6 @@ func TestLargeChangesAreCaughtUpFromASnapshot(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	options := CaptureOptions{Sources: sourcesOf(cluster), Timeout: time.Minute}
-	if err := Capture(ctx, at, options, func(segment.Record) error { return io.EOF }); !errors.Is(err, ErrFarBehind) {
-		t.Errorf("without a folder for a snapshot: %v", err)
-	}
-
 	snapshots := 0
 	options.Scratch = func() (string, error) { snapshots++; return t.TempDir(), nil }
 	var events []int

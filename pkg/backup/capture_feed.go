@@ -92,15 +92,11 @@ func open(ctx context.Context, source etcd.Source, at Point, way delivery, timeo
 	case head-at.Revision > MaxBehind:
 		return nil, fmt.Errorf("%w: from revision %d to %d", ErrFarBehind, at.Revision, head)
 	}
-	keeps := keepsDeletes(one, source.Client)
-	if err := source.Client.CheckWatch(ctx, "", max(int64(at.Revision), 1)); err != nil {
-		return nil, err
-	}
 	f, err := watch(ctx, source, at, way, head)
 	if err != nil {
 		return nil, err
 	}
-	f.keepsDeletes = keeps
+	f.keepsDeletes = keepsDeletes(one, source.Client)
 	return f, nil
 }
 

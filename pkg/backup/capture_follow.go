@@ -129,11 +129,11 @@ func (f *follower) followOne(ctx context.Context) error {
 	if f.isOutvoted(ctx, i) {
 		return fmt.Errorf("%s: %w", source.Name, etcd.ErrOutvoted)
 	}
+	if err := f.catchUpIfLarge(ctx, source); err != nil {
+		return fmt.Errorf("%s: %w", source.Name, err)
+	}
 	began := f.Now()
 	feed, err := open(ctx, source, f.at, f.way, f.Timeout)
-	if errors.Is(err, etcd.ErrLargeHistory) {
-		err = f.catchUp(ctx, source)
-	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", source.Name, err)
 	}

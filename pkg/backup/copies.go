@@ -82,7 +82,7 @@ func (s *session) continues(ctx context.Context, at Point) error {
 	if s.raised(at, head) {
 		return ErrFork
 	}
-	options := CaptureOptions{Sources: s.options.Sources, Every: 200 * time.Millisecond, Timeout: deadline.Scale(ctx, callTimeout), Scratch: s.scratch}
+	options := CaptureOptions{Sources: s.options.Sources, Every: 200 * time.Millisecond, Timeout: deadline.Scale(ctx, callTimeout)}
 	if err := Capture(ctx, at, options, func(segment.Record) error { return io.EOF }); !errors.Is(err, io.EOF) {
 		return err
 	}

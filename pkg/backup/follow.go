@@ -242,7 +242,7 @@ func (s *session) work(ctx context.Context, rec *recorder) error {
 	group.Go(func() error {
 		return Capture(ctx, s.point, CaptureOptions{
 			Sources: s.options.Sources, Every: s.options.Flush, Timeout: deadline.Scale(ctx, callTimeout), Hashes: true,
-			OnEvent: s.captureEvent, Now: s.options.Now, Scratch: s.scratch,
+			OnEvent: s.captureEvent, Now: s.options.Now,
 		}, take)
 	})
 	group.Go(func() error { return s.flush(ctx, rec) })
