@@ -71,7 +71,8 @@ func (c *Client) getCounted(ctx context.Context, ranges []Range, batches []Batch
 			return nil, err
 		}
 		for i, place := range places[:n] {
-			if batches[place], err = c.complete(ctx, ranges[place], answers[i]); err != nil {
+			batches[place], err = c.complete(ctx, ranges[place], answers[i])
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -38,7 +38,9 @@ func TestALargeMemberIsAskedForFewValues(t *testing.T) {
 	t.Parallel()
 	s, client := largeMember(t)
 	batch, err := client.Get(t.Context(), etcd.Prefix("/b/"))
-	if n := len(batch.Records); err != nil || n == 0 || n<<20 > etcd.Budget || !batch.More || batch.Count != largeValues {
+	n := len(batch.Records)
+	fits, goesOn := 0 < n && n<<20 <= etcd.Budget, batch.More && batch.Count == largeValues
+	if err != nil || !fits || !goesOn {
 		t.Errorf("%d of %d keys, more: %t, %v", n, batch.Count, batch.More, err)
 	}
 

@@ -54,7 +54,7 @@ func PlanDefrag(facts DefragFacts, options DefragOptions) DefragPlan {
 	if isFull(facts.Overview) {
 		p.plan.Steps = append(p.plan.Steps, DefragStep{Action: ActionDisarm})
 		if names := unknownQuotas(facts.Overview); len(names) > 0 {
-			p.warn(warning.Cost, "the quota of %s is not known, so NOSPACE is disarmed on trial: without room, etcd raises it again", strings.Join(names, ", "))
+			p.warn("the quota of %s is not known, so NOSPACE is disarmed on trial: without room, etcd raises it again", strings.Join(names, ", "))
 		}
 	}
 	if p.plan.Empty() && p.allAnswered() {
@@ -74,10 +74,10 @@ func (p *planner) awaitRunning() {
 
 func (p *planner) locked() {
 	if isFull(p.facts.Overview) {
-		p.warn(warning.Cost, "a full etcd grants no lock, so start no other command that disturbs the members meanwhile")
+		p.warn("a full etcd grants no lock, so start no other command that disturbs the members meanwhile")
 	}
 	if why := p.facts.LockUnseen; why != "" && len(p.plan.Refusals) == 0 { // without a leader, a refusal says more
-		p.warn(warning.Cost, "it is not known whether another command is at work, so the run may refuse: %s", why)
+		p.warn("it is not known whether another command is at work, so the run may refuse: %s", why)
 	}
 	if left := p.facts.Locked; left > 0 {
 		p.refuse(awaitLock, "%s (if it was killed, the lock ends in %s)", cmp.Or(p.facts.LockedBy, ErrLocked.Error()), left.Round(time.Second))
@@ -102,8 +102,8 @@ func (p *planner) refuse(instead command.Text, format string, args ...any) {
 	p.plan.Refusals = append(p.plan.Refusals, Refusal{fmt.Sprintf(format, args...), instead})
 }
 
-func (p *planner) warn(reason warning.Reason, format string, args ...any) {
-	p.plan.Warnings = append(p.plan.Warnings, warning.Advisory(reason, format, args...))
+func (p *planner) warn(format string, args ...any) {
+	p.plan.Warnings = append(p.plan.Warnings, warning.Advisory(warning.Cost, format, args...))
 }
 
 func (p *planner) skip(view etcd.MemberView, why string) {
@@ -141,7 +141,7 @@ func (p *planner) choose() {
 		}
 	}
 	if worth == 0 && !p.plan.Empty() && !p.options.Compact {
-		p.warn(warning.Cost, "there is little to gain: etcd reuses free space on its own; --auto skips members like this")
+		p.warn("there is little to gain: etcd reuses free space on its own; --auto skips members like this")
 	}
 	slices.SortStableFunc(p.plan.Steps, func(a, b DefragStep) int {
 		return cmp.Or(parallel.FalseFirst(a.Leader, b.Leader), cmp.Compare(b.Fragmentation, a.Fragmentation))
@@ -190,7 +190,7 @@ func (p *planner) margin() {
 	switch {
 	case p.options.Force || voters > 2:
 	case isFull(p.facts.Overview): // it takes no writes anyway
-		p.warn(warning.Cost, "etcd doesn't answer reads either for about %s, because it has only %s",
+		p.warn("etcd doesn't answer reads either for about %s, because it has only %s",
 			deadline.Estimate.Format(p.longest()), etcd.Count(voters, "voter"))
 	case voters == 1:
 		p.refuse(acceptOutage, "there is only one member, so etcd doesn't answer for about %s", deadline.Estimate.Format(p.longest()))
@@ -230,7 +230,7 @@ func (p *planner) judge(step DefragStep) {
 		p.refuse(command.Textf("wait a minute, then run this again: %s", rerun.Same()), "%s %s", step.Member, busy)
 	}
 	if around.Unseen != "" {
-		p.warn(warning.Cost, "it is unknown whether %s is sending a snapshot: %s; if it is, its pause lasts until that has ended", step.Member, around.Unseen)
+		p.warn("it is unknown whether %s is sending a snapshot: %s; if it is, its pause lasts until that has ended", step.Member, around.Unseen)
 	}
 }
 
@@ -270,14 +270,14 @@ func (p *planner) warnOfPauses() {
 		}
 	}
 	if len(ours.members) > 0 {
-		p.warn(warning.Cost, "while %s is defragmented, the API server that you use (%s) doesn't answer %s",
+		p.warn("while %s is defragmented, the API server that you use (%s) doesn't answer %s",
 			ours.who(), strings.Join(ours.servers, ", "), ours.pause())
 	}
 	if len(others.members) > 0 {
-		p.warn(warning.Cost, "while %s is defragmented, an API server (%s) doesn't answer %s", others.who(), oneOf(others.servers), others.pause())
+		p.warn("while %s is defragmented, an API server (%s) doesn't answer %s", others.who(), oneOf(others.servers), others.pause())
 	}
 	if len(long.members) > 0 {
-		p.warn(warning.Cost, "while %s is defragmented, requests to it fail %s", long.who(), long.pause())
+		p.warn("while %s is defragmented, requests to it fail %s", long.who(), long.pause())
 	}
 }
 
@@ -285,15 +285,15 @@ func (p *planner) warnOfBackup() {
 	b := p.facts.Backup
 	switch age := p.facts.At.Sub(b.Newest); {
 	case b.Reason != "":
-		p.warn(warning.Cost, "no recent backup is known: %s; take one first: %s", b.Reason, command.New(command.Cluster, "backup", "-f", "snapshot.db"))
+		p.warn("no recent backup is known: %s; take one first: %s", b.Reason, command.New(command.Cluster, "backup", "-f", "snapshot.db"))
 	case b.Newest.IsZero():
-		p.warn(warning.Cost, "there is no backup; take one first: %s", command.New(command.Cluster, "backup", "-f", "snapshot.db"))
+		p.warn("there is no backup; take one first: %s", command.New(command.Cluster, "backup", "-f", "snapshot.db"))
 	case age < -recent:
-		p.warn(warning.Cost, "the age of the newest backup is unknown: "+
+		p.warn("the age of the newest backup is unknown: "+
 			"its time is %s in the future, so a clock is wrong; take one first: %s", (-age).Round(time.Minute),
 			command.New(command.Cluster, "backup", "-f", "snapshot.db"))
 	case age > recent:
-		p.warn(warning.Cost, "the newest backup is %s old; take one first: %s", deadline.Age.Format(age),
+		p.warn("the newest backup is %s old; take one first: %s", deadline.Age.Format(age),
 			command.New(command.Cluster, "backup", "-f", "snapshot.db"))
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // compactToo is the advice if history takes the room.
@@ -56,7 +55,7 @@ func (p *planner) compact() {
 		revision = max(revision-1, 1) // as in PlanCompact
 	}
 	p.plan.Steps = slices.Insert(p.plan.Steps, 0, DefragStep{Action: ActionCompact, Revision: revision})
-	p.warn(warning.Cost, "without the history, undelete, history and at can see earlier states only in a backup")
+	p.warn("without the history, undelete, history and at can see earlier states only in a backup")
 }
 
 // freeDisk is the advice for a disk that has no room for the copy of the database.

@@ -9,7 +9,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // add plans to add a member.
@@ -37,12 +36,12 @@ func (p *memberPlanner) add(member NewMember) {
 		if left := p.plan.After; left.CanLose < 0 {
 			p.refuse(command.Textf("let it join as a learner, which is safe, and promote it later: %s", rerun.Without("--voter")), "until %s runs there would be no quorum: %s", member.Name, left)
 		}
-		p.warn(warning.Cost, "%s counts for the quorum at once, even before it runs; it is safer to add it as a learner: %s", member.Name, rerun.Without("--voter"))
+		p.warn("%s counts for the quorum at once, even before it runs; it is safer to add it as a learner: %s", member.Name, rerun.Without("--voter"))
 		p.warnOfNumber()
 	} else {
 		p.after(0, 0, 1)
 		if voters := p.plan.After.Voters + 1; voters%2 == 0 {
-			p.warn(warning.Cost, "after its promotion there are %d voters, which are no safer than %d", voters, voters-1)
+			p.warn("after its promotion there are %d voters, which are no safer than %d", voters, voters-1)
 		}
 	}
 	p.plan.Steps = append(p.plan.Steps, MemberStep{Action: ActionAdd, Member: member.Name, PeerURLs: member.PeerURLs, Learner: !member.Voter})
@@ -147,7 +146,7 @@ func (p *memberPlanner) checkURLs(peers []string) {
 		case apart && !anyRemote(peers):
 			p.refuse(command.Textf("use the new machine's address: %s", another), "the other members can't reach %s from their machines", text)
 		case isLocal(text) && !p.onOneMachine():
-			p.warn(warning.Cost, "members on other machines can't reach %s", text)
+			p.warn("members on other machines can't reach %s", text)
 		}
 		same := func(v etcd.MemberView) bool {
 			return slices.ContainsFunc(v.Member.PeerURLs, func(other string) bool { return strings.HasPrefix(other, u.Scheme+"://") })
@@ -157,7 +156,7 @@ func (p *memberPlanner) checkURLs(peers []string) {
 		case u.Scheme == "http":
 			p.refuse(command.Textf("use https: %s", another), "%s is http, and the other members' peer URLs are not: it would get all data unencrypted", text)
 		default: // that is how a cluster moves to TLS
-			p.warn(warning.Cost, "%s is %s, and the other members' peer URLs are not: it joins only if they trust its certificate", text, u.Scheme)
+			p.warn("%s is %s, and the other members' peer URLs are not: it joins only if they trust its certificate", text, u.Scheme)
 		}
 	}
 }
@@ -211,11 +210,11 @@ func (p *memberPlanner) warnOfNumber() {
 	switch voters := p.plan.After.Voters; {
 	case voters == p.plan.Before.Voters:
 	case voters == 1:
-		p.warn(warning.Cost, "a single voter tolerates no failure")
+		p.warn("a single voter tolerates no failure")
 	case voters%2 == 0:
-		p.warn(warning.Cost, "%d voters are no safer than %d, and each write waits for one more", voters, voters-1)
+		p.warn("%d voters are no safer than %d, and each write waits for one more", voters, voters-1)
 	case voters > maxVoters:
-		p.warn(warning.Cost, "more than %d voters make writes slower, and nothing safer", maxVoters)
+		p.warn("more than %d voters make writes slower, and nothing safer", maxVoters)
 	}
 }
 

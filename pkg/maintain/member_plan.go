@@ -114,10 +114,10 @@ func PlanPromote(overview etcd.Overview, view etcd.MemberView) MemberPlan {
 	case view.Member.Name == "" && p.stranded(learner):
 		p.unreachable(learner)
 	case view.Member.Name == "":
-		p.warn(warning.Cost, "%s has not started yet, and the command waits for it; answer no, and start it first with the steps from: %s",
+		p.warn("%s has not started yet, and the command waits for it; answer no, and start it first with the steps from: %s",
 			listName(view), view.AddCommand())
 	case view.Status == nil:
-		p.warn(warning.Cost, "%s does not answer, so the leader's view of it is used%s", listName(view), because(view))
+		p.warn("%s does not answer, so the leader's view of it is used%s", listName(view), because(view))
 	}
 	p.plan.Steps = append(p.plan.Steps, MemberStep{Action: ActionPromote, Member: listName(view), ID: view.Member.ID})
 	p.after(1, 1, -1)
@@ -194,7 +194,7 @@ func PlanReplace(overview etcd.Overview, view etcd.MemberView, options ReplaceOp
 			"%s was not asked, so it may be running", listName(view))
 	}
 	if view.HiddenByKubelet() { // not refused: a lost member takes its node's API server with it
-		p.warn(warning.Cost, "%s may be running: it can't be asked, because its kubelet has no API server. If you are not sure, answer no; %s",
+		p.warn("%s may be running: it can't be asked, because its kubelet has no API server. If you are not sure, answer no; %s",
 			listName(view), etcd.PastKubelet())
 	}
 	if options.With.Name == "" && len(options.With.PeerURLs) > 0 {
@@ -218,7 +218,7 @@ func (p *memberPlanner) doubtLoss(view etcd.MemberView) {
 		p.refuse(command.Textf("if you know that it is lost: %s", rerun.Overrule(rerun.Running)), "%s may be running: it can't be asked%s", listName(view),
 			because(view))
 	case apierrors.IsServiceUnavailable(err), apierrors.IsTimeout(err), errors.Is(err, context.DeadlineExceeded): // a lost node looks the same
-		p.warn(warning.Cost, "%s counts as lost only because it can't be asked%s", listName(view), because(view))
+		p.warn("%s counts as lost only because it can't be asked%s", listName(view), because(view))
 	}
 }
 
@@ -252,8 +252,8 @@ func (p *memberPlanner) refuse(instead command.Text, format string, args ...any)
 	}
 }
 
-func (p *memberPlanner) warn(reason warning.Reason, format string, args ...any) {
-	p.plan.Warnings = append(p.plan.Warnings, warning.Advisory(reason, format, args...))
+func (p *memberPlanner) warn(format string, args ...any) {
+	p.plan.Warnings = append(p.plan.Warnings, warning.Advisory(warning.Cost, format, args...))
 }
 
 // after adds the effect of a step to the plan's shape.
@@ -290,11 +290,11 @@ func (p *memberPlanner) steady() {
 		p.refuse(awaitElection, "there is no clear leader among the members that answer")
 	}
 	if len(alarmsOf(p.overview, Corrupt)) > 0 {
-		p.warn(warning.Cost, "the alarm CORRUPT is active: a member has different data, and a new one copies the leader's; find the damaged one first: %s",
+		p.warn("the alarm CORRUPT is active: a member has different data, and a new one copies the leader's; find the damaged one first: %s",
 			command.New(command.Cluster, "health", "--check", "H40", "--deep"))
 	}
 	if len(alarmsOf(p.overview, NoSpace)) > 0 {
-		p.warn(warning.Cost, "etcd is full (NOSPACE) and accepts no writes; once all members are healthy, make room: %s", roomCommand(p.overview))
+		p.warn("etcd is full (NOSPACE) and accepts no writes; once all members are healthy, make room: %s", roomCommand(p.overview))
 	}
 }
 
@@ -331,7 +331,7 @@ func (p *memberPlanner) remove(view etcd.MemberView) {
 		p.moveAway(view)
 	}
 	p.plan.Steps = append(p.plan.Steps, MemberStep{Action: ActionRemove, Member: name, ID: view.Member.ID, PeerURLs: view.Member.PeerURLs})
-	p.warn(warning.Cost, "before the machine of %s can join again, its data directory must be emptied; if its etcd runs, it stops when you confirm", name)
+	p.warn("before the machine of %s can join again, its data directory must be emptied; if its etcd runs, it stops when you confirm", name)
 }
 
 // moveAway plans to give the leadership of view to another member.

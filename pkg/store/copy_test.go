@@ -770,7 +770,7 @@ func TestCopyCarriesNoDamageOver(t *testing.T) {
 		o.addSegments(1)
 		o.archive.keys = Keys{Signer: writer.Signer}
 		o.addSegments(1)
-		r := o.copy(to, options)
+		r = o.copy(to, options)
 		if _, err := plainText(t.Context(), o.reader(to, key)); err != nil || len(r.LeftOut) != 6 || unsound(t.Context(), dir) == nil {
 			t.Errorf("after damage and forgeries among the new objects: %+v, %v", r, err)
 		}

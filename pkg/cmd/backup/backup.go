@@ -127,7 +127,7 @@ func (o *Options) AddArchiveFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.Metrics, "metrics", "", "with --follow: serve Prometheus metrics on this `ADDRESS`, such as 127.0.0.1:9979")
 	flags.StringVar(&o.Heartbeat.flag, cli.HeartbeatFlag, "", "call this `URL` while backups succeed; off for none (or "+cli.HeartbeatEnv+")")
 	o.Keep.add(flags)
-	o.recordFlags.add(flags)
+	o.addRecord(flags)
 	flags.StringVar(&o.uid, "cluster-uid", "", "refuse an etcd unless its namespace kube-system has this `UID`")
 	flags.StringVar(&o.archiveEtcd, "archive-etcd", "", "`NAME` of the etcd in the archive (default main, events, …)")
 	flags.Lookup("archive-etcd").Hidden = true // the agents' pods have it; people use --etcd

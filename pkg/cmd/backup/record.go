@@ -19,7 +19,7 @@ type recordFlags struct {
 	AdmitKeys      bool
 }
 
-func (f *recordFlags) add(flags *pflag.FlagSet) {
+func (f *recordFlags) addRecord(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&f.DropRecipients, "drop-recipient", nil, "let this public `KEY` or file of keys open no new backup")
 }
 

@@ -105,7 +105,8 @@ func (p *Period) fetchBase(ctx context.Context, dir string) (err error) {
 		return err
 	}
 	defer stream.Close() //nolint:errcheck // reading it to its end has checked it
-	if p.base, p.scratch, err = backup.OpenStream(ctx, stream, dir); err != nil {
+	p.base, p.scratch, err = backup.OpenStream(ctx, stream, dir)
+	if err != nil {
 		return fmt.Errorf("read base: %w", err)
 	}
 	return nil
