@@ -28,7 +28,7 @@ func TestWhySilent(t *testing.T) {
 		{"a frozen store", func(a *Agent) { a.progress.until = now.Add(-31 * time.Second) }, "the store has not confirmed the newest changes"},
 		{"a watch that lags", func(a *Agent) { a.progress.sample(sample{now.Add(-time.Minute), 9}) }, "the store has not confirmed the newest changes"},
 		{"only changes", func(a *Agent) { a.progress.lastBase = now.Add(-71 * time.Minute) }, "the last full backup is 1h11m0s old"},
-		{"a wiped store", finds(verdict.Listing{Lost: verdict.Loss{Nodes: []string{"a"}}}), "deleted other than by pruning: the node files of a"},
+		{"a wiped store", finds(verdict.Listing{Lost: verdict.Loss{Nodes: []string{"a"}}}), "deleted other than by pruning: node files of a"},
 		{"known damage", finds(verdict.Listing{Faults: 2}), "it had 2 faults when it was last read back"},
 		{"a listing that fails", finds(verdict.Listing{Unread: "no"}), "it is not known whether the archive is complete: no"},
 		{"a missing key", finds(verdict.Listing{Lacks: []store.KeyID{"k"}}), "the newest backups are not encrypted for the archive's key k"},
