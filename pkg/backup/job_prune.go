@@ -28,6 +28,15 @@ func (p *Pruned) skip(reason string) {
 	p.Warnings = append(p.Warnings, warning.Shortfall("the --keep rules were not applied, because %s", reason))
 }
 
+// hold records that the archive's record has held back the rules, or only the size limit.
+func (p *Pruned) hold(held *store.HeldError) {
+	if held.Hold == store.SizeLimit {
+		p.Warnings = append(p.Warnings, warning.Shortfall("the size limit was not applied, because %s", held))
+		return
+	}
+	p.skip(held.Error())
+}
+
 // prune applies the rules after a snapshot. id is the etcd that its name says, unless unknown is set.
 func (j FileJob) prune(report *Report, id Identity, unknown error) *Pruned {
 	if j.Keep.IsZero() {
@@ -85,7 +94,7 @@ func TakeBaseAndPrune(ctx context.Context, options ArchiveOptions, rules store.K
 			p.Err = new(store.RepeatedPruner).Prune(ctx, options.Archive.Own(), rules, options.Now(), p.addTimeline)
 			if held, ok := errors.AsType[*store.HeldError](p.Err); ok {
 				p.Err = nil
-				p.skip(held.Error())
+				p.hold(held)
 			}
 		}
 		return nil

@@ -62,8 +62,8 @@ func (s *session) enterAt(ctx context.Context, at *tip) error {
 	restored := was != 0 && was != s.identity.Cluster
 	s.guest = restored || s.isYoungFork(t) || store.Copies(at.all)[t.ID]
 	if o := s.options.Settings; s.guest && (len(o.DropKeys)+len(o.DropRules) > 0 || o.AdmitKeys) {
-		s.warn(warning.Advisory(warning.Postponed, "the archive keeps its keys and rules for now, because this cluster was restored in the last hour, "+
-			"or is a restored copy"))
+		s.warn(warning.Advisory(warning.Postponed, "the archive keeps its keys and rules, because this cluster is a restored copy, or was restored "+
+			"in the last hour; then keep these flags for a full backup after that hour"))
 	}
 	return s.enter(ctx)
 }

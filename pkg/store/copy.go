@@ -121,6 +121,9 @@ func PlanCopy(ctx context.Context, from *Archive, to *Bucket, o CopyOptions) (*C
 	if err != nil {
 		return nil, err
 	}
+	if !c.sourcePolicy.Exists() { // all of its backups are from before a record
+		_, c.sourcePolicy.KeepUntil = periodOf(source.timelines)
+	}
 	if err := c.checkIdentities(ctx, source); err != nil {
 		return nil, err
 	}

@@ -34,7 +34,8 @@ func (c *Copy) settings() Settings {
 func (c *Copy) recordPolicy(ctx context.Context) error {
 	return c.to.changePolicy(ctx, func(p Policy) (_ Policy, err error) {
 		if p.signed && !c.to.Signs() { // a writer goes on in the copy, and only it can change more than this
-			p.Rules = p.Rules.Add(c.settings().Rules)
+			p = c.withSourceRules(p)
+			p.Rules, p.SourceRules = p.Rules.Add(c.settings().Rules).Add(p.SourceRules), Rules{}
 			return p, nil
 		}
 		if !p.Exists() {
@@ -45,12 +46,18 @@ func (c *Copy) recordPolicy(ctx context.Context) error {
 			return p, err
 		}
 		p, err = c.to.RulesAfter(ctx, p, c.settings(), c.options.Now)
-		p.SourceRules = Rules{}
-		if p.Rules.IsZero() {
-			p.SourceRules = c.sourcePolicy.Rules.Add(c.sourcePolicy.SourceRules)
-		}
-		return p, err
+		return c.withSourceRules(p), err
 	})
+}
+
+// withSourceRules returns the copy's record with what has kept the source's backups, unless this run has rules of its own. A writer may
+// go on in the copy, or the run may bring back what its archive has lost.
+func (c *Copy) withSourceRules(p Policy) Policy {
+	if c.options.Keep.IsZero() {
+		from := c.sourcePolicy
+		p.SourceRules, p.KeepUntil = p.SourceRules.Add(from.Rules).Add(from.SourceRules), later(p.KeepUntil, from.KeepUntil)
+	}
+	return p
 }
 
 // withCopiedKeys returns the copy's record with the keys that this run's backups have. A new copy for new keys shuts the old

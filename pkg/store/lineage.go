@@ -51,7 +51,7 @@ func Copies(all []*Contents) map[TimelineID]bool {
 // the original is backed up again. copies is the result of sideBySide.
 func isSuccessor(all []*Contents, copies map[TimelineID]bool, cluster string) bool {
 	for _, c := range all {
-		if c.Timeline.Identity.Cluster == cluster && len(c.successors) > 0 {
+		if c.Timeline.Identity.Cluster == cluster && c.IsNamedSuccessor() {
 			if end := endOfOriginal(all, copies, c.Timeline.ID); !end.After(slices.MaxFunc(c.successors, time.Time.Compare)) {
 				return true
 			}
@@ -59,6 +59,9 @@ func isSuccessor(all []*Contents, copies map[TimelineID]bool, cluster string) bo
 	}
 	return false
 }
+
+// IsNamedSuccessor reports whether a person has ever named this timeline as the successor of its original.
+func (c *Contents) IsNamedSuccessor() bool { return len(c.successors) > 0 }
 
 // endOfOriginal returns the time of the newest state of the etcds that came before a copy.
 func endOfOriginal(all []*Contents, copies map[TimelineID]bool, of TimelineID) (end time.Time) {
@@ -163,6 +166,9 @@ func (c *Contents) wentOn(next *Contents, end Mark) bool {
 	sameEtcd := t.Identity.Cluster == c.Timeline.Identity.Cluster && (t.Reason == Gap || t.Parent == c.Timeline.Parent) // two writers overlapped
 	if sameEtcd || !c.sameCluster(next) || !end.Time.After(t.Opened) {
 		return false
+	}
+	if t.Reason == Unknown { // its document was stored again, so only the names show when it ran
+		return end.Time.Sub(t.Opened) > handOver
 	}
 	if c.writtenAt.After(next.openedAt) {
 		return c.writtenAt.Sub(next.openedAt) > handOver || next.writtenAt.Sub(c.writtenAt) < handOver

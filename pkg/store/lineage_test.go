@@ -33,7 +33,11 @@ func TestCopies(t *testing.T) {
 		"and a late upload": {
 			[]*Contents{line("a", "", "1", 0, 10, func(c *Contents) { c.writtenAt = at(12) }), line("b", "a", "2", 11, 20, behind, func(c *Contents) { c.Timeline.After = 105 })}, nil, "b",
 		},
-		"a copy":                   {[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 20)}, []TimelineID{"b"}, "a"},
+		"a copy": {[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 20)}, []TimelineID{"b"}, "a"},
+		"a copy whose document was lost": {
+			[]*Contents{line("a", "", "1", 0, 20), line("b", "", "2", 10, 30, func(c *Contents) { c.Timeline.Reason, c.openedAt = Unknown, at(99) })},
+			[]TimelineID{"b"}, "a",
+		},
 		"a copy with the same ID":  {[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "1", 10, 20)}, []TimelineID{"b"}, "a"},
 		"an idle original":         {[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 20, func(c *Contents) { c.Timeline.After = 120 })}, []TimelineID{"b"}, "a"},
 		"in a copied archive":      {[]*Contents{line("a", "", "1", 0, 20), line("b", "a", "2", 10, 20, func(c *Contents) { c.openedAt = at(99) })}, []TimelineID{"b"}, "a"},

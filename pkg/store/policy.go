@@ -32,7 +32,7 @@ type Policy struct {
 	Dropped []KeyID  `json:"dropped,omitempty"`
 	Signers []string `json:"signers,omitempty"` // fingerprints
 	Rules   Rules    `json:"rules,omitzero"`
-	// SourceRules are those of the archive that this one is a copy of, if it has none of its own. A writer that goes on here takes them.
+	// SourceRules are those of the archive that this one is a copy of, or got backups from. A writer that has rules adds them to those.
 	SourceRules Rules `json:"sourceRules,omitzero"`
 	// KeepUntil is the time of the last backup from before the rules were recorded. No writer deletes that or an earlier one: they
 	// may have had other rules, and other keys than the backups that would replace them.

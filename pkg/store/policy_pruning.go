@@ -73,10 +73,8 @@ func (a *Archive) retention(p Policy, own Rules, timelines []Timeline) (_ Keep, 
 	return keep, beyond, err
 }
 
-// Decided returns the record after a person has chosen rules for pruning. They also count for the backups from before the record. A
-// size limit alone adds no rule to keep everything else.
+// Decided returns the record after a person has chosen rules for pruning. They also count for the backups from before the record.
 func (p Policy) Decided(s Settings) Policy {
-	s.Rules.All = s.Rules.All && p.Rules.IsZero()
 	p.Rules, p.KeepUntil = p.Rules.Add(s.Rules).replace(s.DropRules, s.Rules), time.Time{}
 	p.doubtful, p.damaged = p.isCold(), false
 	return p
@@ -93,9 +91,16 @@ func (a *Archive) RecordRules(ctx context.Context, s Settings) (recorded bool, e
 		return true, nil
 	}
 	err = a.changePolicy(ctx, func(p Policy) (Policy, error) {
+		recorded = true
+		sizeOnly := s.Rules.All
+		if sizeOnly && (p.Rules.IsZero() || p.doubtful) {
+			return p, nil
+		}
 		p = p.orNew(timelines[len(timelines)-1])
 		next := p.Decided(s)
-		recorded = true
+		if sizeOnly { // it says nothing about which backups a writer should keep
+			next.Rules.All, next.KeepUntil = p.Rules.All && !slices.Contains(s.DropRules, KeepAll), p.KeepUntil
+		}
 		if p.signed && !a.Signs() {
 			p.Rules = p.Rules.Add(next.Rules)
 			recorded = p.Rules == next.Rules

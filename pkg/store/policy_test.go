@@ -244,3 +244,39 @@ func TestAWriterInACopyTakesTheRulesOfItsSource(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 }
+
+func TestBackupsThatAreCopiedBackKeepTheirRules(t *testing.T) {
+	o := newOriginal(t, 1).addDays(2) // from before the record
+	o.must(o.enter(o.archive, keeping(Keep{Last: 1, Daily: 30})))
+	o.now = o.now.Add(time.Second)
+	second := o.folder(t.TempDir())
+	o.addDays(3).copy(second, CopyOptions{})
+
+	o.remove(filepath.Join(o.dir, "prod"))
+	first := o.folder(o.dir)
+	o.archive.bucket = first
+	o.open()
+	o.must(o.enter(o.archive, keeping(Keep{Last: 1})))
+	o.addDays(1).copy(second, CopyOptions{})
+	o.archive.bucket = second
+	o.copy(first, CopyOptions{})
+	o.archive.bucket = first
+
+	if left, _ := o.addDays(2).pruneAsWriter(o.archive, keeping(Keep{Last: 1})); left != 8 {
+		t.Errorf("%d bases are left", left)
+	}
+	if left, _ := o.pruneAsWriter(o.archive, keeping(Keep{Last: 1}, KeepDaily)); left != 3 {
+		t.Errorf("%d bases are left without the daily rule, want the newest and those from before the record", left)
+	}
+}
+
+func TestASizeLimitOfPruneDecidesNothingElse(t *testing.T) {
+	o := newOriginal(t, 1).addDays(3)
+	limit := keeping(Keep{MaxSize: 1 << 30}, MaxSize)
+	for range 2 { // without a record, and with one
+		need(o.archive.RecordRules(t.Context(), limit))
+		if left, hold := o.pruneAsWriter(o.archive, keeping(Keep{Last: 1})); left != 3 || hold != "" {
+			t.Errorf("%d bases are left: %q", left, hold)
+		}
+	}
+}

@@ -141,7 +141,9 @@ func (a *Archive) Enter(ctx context.Context, cluster Identity, s Settings, now t
 			p.Signers, p.signed = sortedSet(p.Signers, []string{WriterFingerprint(publicHalf(a.keys.Signer))}), true
 		}
 		p, err = a.RulesAfter(ctx, p, s, now)
-		p.Rules, p.SourceRules = p.Rules.Add(p.SourceRules).replace(s.DropRules, s.Rules), Rules{}
+		if !p.Rules.IsZero() { // until then, the copy keeps everything
+			p.Rules, p.SourceRules = p.Rules.Add(p.SourceRules).replace(s.DropRules, s.Rules), Rules{}
+		}
 		return p, err
 	})
 }
@@ -227,10 +229,11 @@ func (a *Archive) RulesAfter(ctx context.Context, p Policy, s Settings, now time
 	case slices.Contains(s.DropRules, KeepAll):
 		p.KeepUntil = time.Time{}
 	case unrecorded || firstRules:
-		first, last, err := a.Own().period(ctx)
+		all, _, err := a.Own().listAll(ctx)
 		if err != nil {
 			return p, fmt.Errorf("list the backups from before the record: %w", err)
 		}
+		first, last := periodOf(all)
 		if unrecorded || now.Sub(first) > spared { // a first backup by hand needs no rule
 			p.KeepUntil = later(p.KeepUntil, last)
 		}
@@ -238,9 +241,8 @@ func (a *Archive) RulesAfter(ctx context.Context, p Policy, s Settings, now time
 	return p, nil
 }
 
-// period returns the times of the archive's first full backup and of its last backup. They are zero if it has none.
-func (a *Archive) period(ctx context.Context) (first, last time.Time, err error) {
-	all, _, err := a.listAll(ctx)
+// periodOf returns the times of an archive's first full backup and of its last backup. They are zero if it has none.
+func periodOf(all []*Contents) (first, last time.Time) {
 	for _, c := range all {
 		for _, m := range slices.Concat(marksIn(c.Bases), c.broken) {
 			last = later(last, m.Time)
@@ -252,5 +254,5 @@ func (a *Archive) period(ctx context.Context) (first, last time.Time, err error)
 			last = later(last, s.Time)
 		}
 	}
-	return first, last, err
+	return first, last
 }

@@ -129,7 +129,7 @@ func (c *Contents) without(found damageFound, now time.Time) *Pruning {
 		p.addSegment(s)
 	}
 	rest := c.Without(marksIn(p.Bases), p.Segments)
-	rest.broken, rest.cut = nil, nil
+	rest.broken, rest.cut = except(c.broken, c.coldBases), nil // the data that stays is no sign of a newer state
 	p.Holes = rangesOf(rest.Stranded(), now.UTC())
 	if trace, ok := rest.Beyond(); ok && trace.Lost {
 		latest, _ := rest.Latest()

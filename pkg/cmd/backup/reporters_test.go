@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // job is a cron job that backs up into a lab's archive, and calls a heartbeat.
@@ -62,6 +63,27 @@ func TestAWipeIsReportedUntilItIsAccepted(t *testing.T) {
 	j.run("prune @/archive --accept-loss --yes", 0)
 	j.allSay(0, "ok")
 	j.backUp("--no-encryption", 0)
+}
+
+func TestTheLatestStateCanBeReadAfterAnAcceptedLoss(t *testing.T) {
+	j := newJob(t)
+	j.backUp("--no-encryption", 0)
+	j.backUp("--no-encryption", 0)
+	infos, err := filepath.Glob(filepath.Join(j.dir, "archive/c/main/*/base-*.info"))
+	j.must(err)
+	j.must(os.WriteFile(infos[1], []byte("junk"), 0o600))
+	j.run("prune @/archive --accept-loss --yes", 0)
+	j.allSay(0, "ok")
+	bucket, err := store.OpenBucket(t.Context(), filepath.Join(j.dir, "archive"), false)
+	j.must(err)
+	defer func() { j.must(bucket.Close()) }()
+	a, err := store.NewArchive(bucket, store.ArchiveID{Name: "c", Etcd: "main"}, store.Keys{})
+	j.must(err)
+	survey, err := a.Survey(t.Context())
+	j.must(err)
+	if trace, found := survey.Timelines[0].Beyond(); found {
+		t.Errorf("--latest would refuse, because %s", trace)
+	}
 }
 
 func TestAJobWithOtherKeysIsReported(t *testing.T) {

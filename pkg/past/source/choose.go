@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -57,13 +58,15 @@ func (l *lineage) newest() (*store.Contents, error) {
 		follows, ahead := i > slices.Index(l.all, end), ended(c).Sub(until)
 		why := l.aside[c]
 		placed, goesOn := why != givenUp && why != unplaced, follows && why != copied && !copies[c.Timeline.ID]
+		earlier := c != end && slices.Contains(l.line, c)
+		overlaps := earlier && ended(c).Sub(began(end)) > store.StillWrites && restored(c, end)
 		switch {
+		case overlaps && cmp.Or(c.Timeline.Damage, end.Timeline.Damage) != nil: // nothing shows which of them is a copy
+			rivals = append(rivals, c)
+		case overlaps && !end.IsNamedSuccessor():
+			l.spec.warn(warning.Advisory(warning.State, "timeline %s is the newest, but the etcd before it went on until %s, or a clock was wrong; to read that one, "+
+				"add --timeline %s", end.Timeline.ID, stamp(ended(c)), c.Timeline.ID))
 		case why == "":
-			earlier := c != end && slices.Contains(l.line, c)
-			if earlier && ended(c).Sub(began(end)) > store.StillWrites && restored(c, end) {
-				l.spec.warn(warning.Advisory(warning.State, "timeline %s is the newest, but the etcd before it went on until %s, or a clock was wrong; to read that one, "+
-					"add --timeline %s", end.Timeline.ID, stamp(ended(c)), c.Timeline.ID))
-			}
 		case placed && (ahead > store.StillWrites || goesOn):
 			rivals = append(rivals, c)
 		case follows || ahead > -store.StillWrites && why == copied:
