@@ -27,6 +27,7 @@ const (
 	notPruned  = "EtcdBackupNotPruned"
 	notReady   = "EtcdBackupAgentNotReady"
 	noFiles    = "EtcdNodeFilesNotStored"
+	unreliable = "EtcdBackupNotReliable"
 	disagree   = "EtcdMembersDisagree"
 	s, m, h    = time.Second, time.Minute, time.Hour
 	scrapeEach = 30 * s // the default of podMonitor.interval
@@ -60,7 +61,7 @@ func standby(at time.Duration) page {
 
 func writer(at time.Duration) page {
 	p := standby(at).with("agent_writing", 1).aged("backup_age_seconds", 12*s).aged("base_age_seconds", at%(30*m))
-	maps.Copy(p, page{"members_disagree": 0, "segments_waiting": 0, "errors_total": 0, "segment_bytes_total": at.Seconds(), "last_base_bytes": 1e6})
+	maps.Copy(p, page{"backup_ok": 1, "members_disagree": 0, "segments_waiting": 0, "errors_total": 0, "segment_bytes_total": at.Seconds(), "last_base_bytes": 1e6})
 	return p
 }
 
@@ -233,6 +234,12 @@ func loudStories() []story {
 		{name: "a standby can't read a key", length: 2 * h, page: after(func(node int, at, _ time.Duration) page {
 			return healthy(node, at).with("node_files_failing", float64(node/2))
 		}), fires: map[string]span{noFiles: {notBefore: event + 29*m, from: event + 31*m, to: 2 * h}}},
+		{name: "backups are lost, and the loss is accepted after an hour", length: 2 * h, page: after(func(node int, at, since time.Duration) page {
+			if node == 0 && since < h {
+				return writer(at).with("backup_ok", 0)
+			}
+			return healthy(node, at)
+		}), fires: map[string]span{unreliable: {long.notBefore, long.from, event + 59*m, event + h + m}}},
 		{name: "members disagree, and another agent takes over", length: 7 * h, page: after(func(node int, at, since time.Duration) page {
 			if node == 0 && since < m {
 				return writer(at).with("members_disagree", 1)
@@ -344,7 +351,8 @@ func TestToolAlerts(t *testing.T) {
 	t.Parallel()
 	broken := func(_ int, at time.Duration) page {
 		return writer(at).with("agent_ready", 0).with("proof_failing", 1).with("members_disagree", 1).with("pruning_failing", 1).with("node_files_failing", 1).aged("gap_age_seconds", 0).
-			aged("backup_age_seconds", 99*h).aged("base_age_seconds", 99*h).aged("proof_age_seconds", 999*h).aged("proof_failure_age_seconds", 0)
+			aged("backup_age_seconds", 99*h).aged("base_age_seconds", 99*h).aged("proof_age_seconds", 999*h).aged("proof_failure_age_seconds", 0).
+			with("backup_ok", 0)
 	}
 	defaults := Rules(t)
 	var alerts []string
@@ -354,7 +362,7 @@ func TestToolAlerts(t *testing.T) {
 			t.Errorf("%s fires in no story", r.Alert)
 		}
 	}
-	if want := []string{late, absent, baseLate, failed, notProven, gap, notPruned, notReady, noFiles, disagree}; !slices.Equal(alerts, want) {
+	if want := []string{late, absent, baseLate, failed, notProven, gap, notPruned, notReady, noFiles, unreliable, disagree}; !slices.Equal(alerts, want) {
 		t.Fatalf("the alerts are %v, want %v", alerts, want)
 	}
 	for _, st := range slices.Concat(silentStories(), loudStories()) {
