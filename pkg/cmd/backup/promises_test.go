@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -106,6 +107,7 @@ func TestPromisedMetrics(t *testing.T) {
 	for _, n := range everyNotice() {
 		m.see(n)
 	}
+	m.JudgeBy(func() verdict.Verdict { return verdict.Judge(verdict.Facts{}) })
 	page := httptest.NewRecorder()
 	m.server.Handler.ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	if err := m.close(); err != nil {
