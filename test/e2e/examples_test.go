@@ -52,6 +52,9 @@ const newKey = "kubectl etcd keygen -f new-key.txt"
 
 const deleteSignKey = "kubectl --kubeconfig /etc/kubernetes/admin.conf delete secret -n kube-system kubectl-etcd-agent-sign-key --ignore-not-found"
 
+// afterUndelete is the age for an example that deletes something, which those of undelete would find.
+const afterUndelete = 5 * time.Minute
+
 // noStore keeps an example away from any real store.
 const noStore = "AWS_ENDPOINT_URL=http://127.0.0.1:1 AWS_ACCESS_KEY_ID=none AWS_SECRET_ACCESS_KEY=none AWS_EC2_METADATA_DISABLED=true"
 
@@ -125,7 +128,7 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd prune --archive archive --accept-loss":                           {says: "nothing is known to be lost"},
 	"kubectl etcd prune --archive archive --accept-loss --yes": {
 		first: "rm archive/*/main/*/base-*", says: "the loss is accepted"},
-	"kubectl etcd prune --archive archive --successor TIMELINE":                                                 {exit: 1, refuses: "has no timeline"},
+	"kubectl etcd prune --archive archive --successor TIMELINE":                                                 {exit: 2, refuses: "is a placeholder"},
 	"kubectl etcd prune --archive archive --keep-within 48h --keep-daily 7 --drop-rule keep-daily,keep-monthly": {says: "nothing to prune"},
 	"kubectl etcd defrag --dry-run":                                                 {says: "3 members"},
 	"kubectl etcd defrag --auto --yes --archive archive":                            {env: certificatesInEnv, says: "nothing needs to be defragmented"},
@@ -165,10 +168,11 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd agent manifest --defrag --schedule \"17 3 * * 0\" --image IMAGE > defrag.yaml": {
 		then: "kubectl --kubeconfig /etc/kubernetes/admin.conf apply --dry-run=server -f defrag.yaml"},
 	"kubectl etcd agent manifest --archive s3://bucket/etcd --env-from etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml": {
-		first: "kubectl etcd agent sign-key s3://bucket/etcd --yes",
-		then:  "kubectl --kubeconfig /etc/kubernetes/admin.conf apply --dry-run=server -f agent.yaml && " + deleteSignKey},
+		first: "kubectl etcd agent sign-key s3://bucket/etcd --yes", age: afterUndelete,
+		then: "kubectl --kubeconfig /etc/kubernetes/admin.conf apply --dry-run=server -f agent.yaml && " + deleteSignKey},
 	"kubectl etcd agent manifest --archive /mnt/etcd-archive --recipient age1… --keep-within 48h --image IMAGE > agent.yaml": {
-		first: "kubectl etcd agent sign-key /mnt/etcd-archive --yes", then: "grep -q -- --sign-key agent.yaml && " + deleteSignKey},
+		first: "kubectl etcd agent sign-key /mnt/etcd-archive --yes", then: "grep -q -- --sign-key agent.yaml && " + deleteSignKey,
+		age: afterUndelete},
 	"kubectl etcd agent sign-key s3://bucket/etcd --env-from etcd-archive": {exit: 1, refuses: "create that Secret first"},
 	// There is no store and no agent here: TestAgentJourney has both.
 	"kubectl etcd agent install s3://bucket/etcd":                     {env: noStore, exit: 1},
