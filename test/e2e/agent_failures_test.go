@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -274,10 +275,18 @@ func TestAgentAlerts(t *testing.T) {
 	failed.wantExit(t, 5)
 	failed.wantStdout(t, "damaged: the proof of", "a new full backup follows")
 	fires(3*time.Minute, "EtcdBackupProofFailed")
-	o.awaitState(3*time.Minute, "degraded") // proven again, and the failure is still shown
+	eventually(t, 3*time.Minute, "a new full backup is proven", func() error {
+		if got := o.run("agent status -o wide"); !strings.Contains(got.stdout, "the newest backup is proven") {
+			return errors.New(got.stdout)
+		}
+		return nil
+	})
 	if now := len(o.timelines()[0].Bases); now != bases+1 {
 		t.Errorf("there are %d bases after the failed proof, and were %d", now, bases)
 	}
+	o.awaitState(time.Minute, "damaged") // the old one still is
+	o.run("prune --accept-loss --yes").wantStdout(t, "the loss is accepted")
+	o.awaitState(3*time.Minute, "degraded") // the failure is still shown
 
 	helm("uninstall", "backup", "--wait", "--cascade=foreground")
 	o.run("status").wantStdout(t, "backup: none")
