@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -93,6 +94,18 @@ func (a *Archive) LostAfter(ctx context.Context, c *Contents, only bool) (Trace,
 	return trace, found, nil
 }
 
+// ranBeside reports whether a backup of an earlier timeline shows that c is a restored copy, which no one has named as the successor.
+func (c *Contents) ranBeside(other TimelineID, taken time.Time) bool {
+	restored := c.Timeline.Reason == Fork && !c.IsNamedSuccessor()
+	return restored && other < c.Timeline.ID && taken.Sub(c.Timeline.Opened) > handOver
+}
+
+// IsCopyOf reports whether c has run beside an earlier timeline that has no usable base. [Copies] can't tell that.
+func (c *Contents) IsCopyOf(original *Contents) bool {
+	_, last := periodOf([]*Contents{original})
+	return len(original.Bases) == 0 && c.sameCluster(original) && c.ranBeside(original.Timeline.ID, last)
+}
+
 // after returns the evidence of a lost state that is newer than the last of a timeline.
 func (l Lost) after(c *Contents, only bool) (Trace, bool) {
 	last, until := c.Latest()
@@ -101,7 +114,8 @@ func (l Lost) after(c *Contents, only bool) (Trace, bool) {
 		m, isBase := parseMark(basePattern, name)
 		own := TimelineID(timeline) == c.Timeline.ID
 		newer := own && m.Revision > last
-		elsewhere := !own && !only && m.Time.After(until)
+		rivals := m.Time.After(until) || c.ranBeside(TimelineID(timeline), m.Time)
+		elsewhere := !own && !only && rivals
 		if isBase && (newer || elsewhere) {
 			return Trace{Object: "the deleted " + name, Revision: m.Revision, Lost: true}, true
 		}

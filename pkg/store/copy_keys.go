@@ -116,6 +116,9 @@ func (e *copyKeysError) ways(f hint.Failure) []command.Text {
 		return hint.Texts("pass the keys of the copy's first run: %s", rerun.Set("--identity", rerun.File).Set("--recipient", rerun.Key))
 	case copyKeysUnknown:
 		return append(hint.Texts("encrypt for the target's public key with --recipient, and pass both key files with --identity"), elsewhere)
+	case copyHasOtherSigner:
+		return append(hint.Texts("pass the same keys as in the copy's first run; if the target has a new signing key, name the source's with --trusted-writer"),
+			elsewhere)
 	case copyNeedsSigner:
 		return append(hint.Texts("add the new key file as a second --identity"), command.Textf("or name a signing key: %s", rerun.Set("--sign-key", rerun.File)))
 	case copyNeedsNodeKeys:
@@ -189,7 +192,7 @@ func (c *Copy) admitBytes(source, target holdings) error {
 		return &copyKeysError{copyHasNewKeys}
 	case len(heldSigners) > 0 && !sameSigner && !known:
 		return &copyKeysError{copyHasOtherSigner}
-	case shared, sameSigner, haveSameRecipients(bases, held):
+	case shared, haveSameRecipients(bases, held), sameSigner && !goesOnWithOtherKeys(bases, held):
 	case HasEncrypted(held):
 		return &copyKeysError{copyKeysUnknown}
 	}
@@ -198,8 +201,22 @@ func (c *Copy) admitBytes(source, target holdings) error {
 
 // haveSameRecipients reports whether the newest of some bases names the same keys as one that the copy holds, as after a wipe.
 func haveSameRecipients(bases, held []Base) bool {
-	keys := slices.MaxFunc(bases, func(a, b Base) int { return a.Time.Compare(b.Time) }).Info.Recipients
+	keys := newestOf(bases).Info.Recipients
 	return len(keys) > 0 && slices.ContainsFunc(held, func(b Base) bool { return slices.Equal(b.Info.Recipients, keys) })
+}
+
+// goesOnWithOtherKeys reports whether the target has a writer with other keys than the source's, which would prune what is copied.
+func goesOnWithOtherKeys(bases, held []Base) bool {
+	if len(held) == 0 {
+		return false
+	}
+	from, to := newestOf(bases), newestOf(held)
+	known := len(from.Info.Recipients) > 0 && len(to.Info.Recipients) > 0
+	return known && to.Time.After(from.Time) && !slices.Equal(from.Info.Recipients, to.Info.Recipients)
+}
+
+func newestOf(bases []Base) Base {
+	return slices.MaxFunc(bases, func(a, b Base) int { return a.Time.Compare(b.Time) })
 }
 
 // haveSameBytes reports whether the copy of a timeline has not been encrypted anew.

@@ -82,6 +82,9 @@ const StillWrites = 90 * time.Second
 // Rival returns the copy that was written to last, if that was about as late as its original, or later; nil if there is none.
 // outlived means that it has gone on without the original, so that only a person can say which of them is the cluster.
 func Rival(all []*Contents) (rival *Contents, outlived bool) {
+	if current := Current(all); current != nil && slices.ContainsFunc(all, current.IsCopyOf) {
+		return current, true
+	}
 	copies := Copies(all)
 	var original, copied time.Time
 	for _, c := range all {

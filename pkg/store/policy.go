@@ -32,7 +32,7 @@ type Policy struct {
 	Dropped []KeyID  `json:"dropped,omitempty"`
 	Signers []string `json:"signers,omitempty"` // fingerprints
 	Rules   Rules    `json:"rules,omitzero"`
-	// SourceRules are those of the archive that this one is a copy of, or got backups from. A writer that has rules adds them to those.
+	// SourceRules are those of the archive that this one is a copy of, or got backups from. A writer that has rules, or prune, adds them to those.
 	SourceRules Rules `json:"sourceRules,omitzero"`
 	// KeepUntil is the time of the last backup from before the rules were recorded. No writer deletes that or an earlier one: they
 	// may have had other rules, and other keys than the backups that would replace them.
@@ -124,7 +124,7 @@ func combineEditions(editions []policyEdition, trusted []ed25519.PublicKey) (p P
 			e.signed, e.Rules = p.signed || own, Rules{}.Add(e.Rules) // that leaves out negative values
 			p = e.Policy
 		default:
-			p.Rules, p.KeepUntil = p.Rules.Add(e.Rules), later(p.KeepUntil, e.KeepUntil)
+			p.Rules, p.KeepUntil = p.Rules.Add(e.Rules).Add(e.SourceRules), later(p.KeepUntil, e.KeepUntil)
 			p.doubtful, p.damaged = p.isCold(), false
 		}
 	}

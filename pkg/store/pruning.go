@@ -69,17 +69,17 @@ func (p *RepeatedPruner) Plan(ctx context.Context, a *Archive, rules Keep, now t
 	if err != nil && !OnlyDamaged(err) {
 		return PruningPlan{}, err
 	}
-	own := RulesOf(rules, false)
+	own, recorded := RulesOf(rules, false), policy.Rules.Add(policy.SourceRules)
 	if p.Decided {
 		policy = policy.Decided(Settings{Rules: own, DropRules: p.Drop})
 	}
 	keep, beyond, err := a.retention(policy, own, timelines)
 	if err != nil {
-		return PruningPlan{Beyond: beyond, Rules: policy.Rules}, err
+		return PruningPlan{Beyond: beyond, Rules: recorded}, err
 	}
 	p.store.keepUntil = policy.KeepUntil
 	plan, err := newPlan(p.store.Plan(ctx, a, keep, now))
-	plan.Beyond, plan.Rules = beyond, policy.Rules
+	plan.Beyond, plan.Rules = beyond, recorded
 	return plan, err
 }
 

@@ -213,3 +213,29 @@ func TestWhatAPruningHasNotDeletedIsExpectedAgain(t *testing.T) {
 		t.Errorf("%+v", lost)
 	}
 }
+
+func TestACopyIsNotTheLatestStateOfALostOriginal(t *testing.T) {
+	o := newOriginal(t, 1).addDays(1)
+	original, drill := o.line, o.line
+	drill.ID, drill.Opened, drill.Reason, drill.Parent, drill.Identity.Cluster = NewTimelineID(o.now, 2), o.now, Fork, original.ID, "2"
+	o.must(o.archive.OpenTimeline(t.Context(), drill))
+	for _, o.line = range []Timeline{drill, original, drill} {
+		o.addDays(1)
+	}
+	o.takeStock("")
+	folder := filepath.Join(o.dir, "prod/main", string(original.ID))
+	for _, info := range need(filepath.Glob(folder + "/*.info")) {
+		o.must(os.WriteFile(info, []byte("junk"), 0o600))
+	}
+	all := o.survey().Timelines
+	if !all[1].IsCopyOf(all[0]) || all[0].IsCopyOf(all[1]) {
+		t.Error("a damaged original doesn't show")
+	}
+	if rival, outlived := Rival(all); rival != all[1] || !outlived {
+		t.Error("no one is asked which of them is the cluster")
+	}
+	o.remove(folder)
+	if _, found, err := o.archive.LostAfter(t.Context(), all[1], false); !found || err != nil {
+		t.Errorf("a deleted original doesn't show: %v", err)
+	}
+}

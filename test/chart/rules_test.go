@@ -61,7 +61,8 @@ func standby(at time.Duration) page {
 
 func writer(at time.Duration) page {
 	p := standby(at).with("agent_writing", 1).aged("backup_age_seconds", 12*s).aged("base_age_seconds", at%(30*m))
-	maps.Copy(p, page{"backup_ok": 1, "members_disagree": 0, "segments_waiting": 0, "errors_total": 0, "segment_bytes_total": at.Seconds(), "last_base_bytes": 1e6})
+	p["backup_ok"] = 1
+	maps.Copy(p, page{"members_disagree": 0, "segments_waiting": 0, "errors_total": 0, "segment_bytes_total": at.Seconds(), "last_base_bytes": 1e6})
 	return p
 }
 

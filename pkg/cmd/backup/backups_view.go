@@ -168,7 +168,7 @@ func viewRecord(s *render.Screen, p store.Policy) {
 		earlier = "no writer deletes the backups up to " + s.When(p.KeepUntil) + ", which are from before this record"
 	}
 	for _, row := range [][2]string{
-		{"retention", p.Rules.String()}, {"kept", earlier},
+		{"retention", p.Rules.Add(p.SourceRules).String()}, {"kept", earlier},
 		{"recipients", store.JoinKeyIDs(p.Recipients)}, {"node files", store.JoinKeyIDs(p.NodeRecipients)},
 		{"dropped", store.JoinKeyIDs(p.Dropped)}, {"signers", strings.Join(p.Signers, " and ")},
 	} {

@@ -113,12 +113,12 @@ func (o *pruneOptions) nameSuccessor(ctx context.Context, a *store.Archive) erro
 		return command.WithHint(fmt.Errorf("archive %s has no timeline %q", command.Quote(a.Location()), o.successor), "see its timelines: %s", hint.SeeBackups)
 	}
 	rival, outlived := store.Rival(survey.Timelines)
-	runsBeside := rival != nil && rival.Timeline.ID == id && !outlived
-	if runsBeside && survey.IsWritten(o.now()) {
+	isRival := rival != nil && rival.Timeline.ID == id
+	if isRival && !outlived && survey.IsWritten(o.now()) {
 		return command.WithHint(fmt.Errorf("the original of timeline %s is still backed up into this archive", id),
 			"stop the original or its backup, and run this again two minutes later")
 	}
-	plan := succession{Timeline: id, Needed: store.Copies(survey.Timelines)[id]}
+	plan := succession{Timeline: id, Needed: isRival || store.Copies(survey.Timelines)[id]}
 	result := render.Object{Kind: "ArchiveSuccessor", Name: o.successor, Value: plan}
 	agreed, err := o.Propose(ctx, cli.UpkeepFlags{DryRun: o.dryRun, Yes: o.yes}, cli.Proposal{
 		Result: result, Idle: !plan.Needed, View: func(s *render.Screen) { plan.view(s, a.Location()) },

@@ -1,12 +1,16 @@
 package backup
 
 import (
+	"crypto/ed25519"
+	"encoding/pem"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+
+	"golang.org/x/crypto/ssh"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -111,6 +115,32 @@ func TestCopyWorksBothWaysAfterAWipe(t *testing.T) {
 	j.run("copy @/archive @/copy", 0)
 	j.run("copy @/copy @/archive", 0)
 	j.allSay(0, "ok")
+}
+
+// The same signing key says nothing about the recipients.
+func TestNothingIsCopiedBackToAWriterWithOtherKeys(t *testing.T) {
+	j := newJob(t)
+	_, private, err := ed25519.GenerateKey(nil)
+	j.must(err)
+	block, err := ssh.MarshalPrivateKey(private, "")
+	j.must(err)
+	j.must(os.WriteFile(filepath.Join(j.dir, "signer"), pem.EncodeToMemory(block), 0o600))
+	j.backUp("--sign-key @/signer --recipient "+j.key("key").String(), 0)
+	j.run("copy @/archive @/copy", 0)
+	j.must(os.RemoveAll(filepath.Join(j.dir, "archive", "c")))
+	j.backUp("--sign-key @/signer --recipient "+j.key("wrong").String(), cli.ExitError)
+	j.run("copy @/copy @/archive", cli.ExitError, "nothing is copied")
+	j.allSay(cli.ExitDamaged, "lost")
+}
+
+func TestPruneKeepsToTheRulesOfBackupsThatWereCopiedBack(t *testing.T) {
+	j := newJob(t)
+	j.backUp("--no-encryption --keep-daily 2 --keep-monthly 12", 0)
+	j.run("copy @/archive @/copy", 0)
+	j.must(os.RemoveAll(filepath.Join(j.dir, "archive", "c")))
+	j.run("copy @/copy @/archive", 0)
+	j.run("prune @/archive --keep-daily 2 --yes", cli.ExitUsage, "--keep-monthly 12")
+	j.run("prune @/archive --max-size 1GiB --yes", cli.ExitUsage, "which are --keep-daily 2 --keep-monthly 12")
 }
 
 func TestPruneRefusesRulesThatKeepLess(t *testing.T) {

@@ -188,7 +188,7 @@ func (e *DamagedTimelineError) Unwrap() error { return e.Err }
 type LostTimelineError struct{ Lost, Older store.TimelineID }
 
 func (e *LostTimelineError) Error() string {
-	return fmt.Sprintf("%v: the newer timeline %s has no full backup that can be read", store.ErrDamaged, e.Lost)
+	return fmt.Sprintf("%v: timeline %s may have the newest state, but has no full backup that can be read", store.ErrDamaged, e.Lost)
 }
 
 func (e *LostTimelineError) Unwrap() error { return store.ErrDamaged }

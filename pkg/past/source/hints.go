@@ -257,7 +257,7 @@ func (*DamagedTimelineError) Hint() hint.Hint {
 
 // Hint implements [hint.Error].
 func (e *LostTimelineError) Hint() hint.Hint {
-	return hint.Input.Say("see what is damaged: %s; or use the older timeline: %s", hint.SeeDamage, rerun.Set("--timeline", rerun.From(&e.Older)))
+	return hint.Input.Say("see what is damaged: %s; or use the other timeline: %s", hint.SeeDamage, rerun.Set("--timeline", rerun.From(&e.Older)))
 }
 
 // Hint implements [hint.Error].

@@ -128,6 +128,9 @@ func (l *lineage) checkDamage(ctx context.Context, chosen *store.Contents) error
 	}
 	_, reached := chosen.Latest()
 	for i, c := range all {
+		if chosen.IsCopyOf(c) {
+			return &LostTimelineError{Lost: c.Timeline.ID, Older: chosen.Timeline.ID}
+		}
 		newer := i > slices.Index(all, chosen) || c.Timeline.Damage != nil && c != chosen
 		abandoned := !c.HasData() && !c.Timeline.Opened.After(reached) // the chosen timeline went on after it
 		if !newer || abandoned || offered(c) {
