@@ -190,10 +190,12 @@ func TestDrillsUseNoPackageOfTheProduct(t *testing.T) {
 		t.Fatal("the source is not found")
 	}
 	judgesNothing := map[string]bool{
-		"../backups/program_test.go pkg/cmd":        true, // it is the program's main, with a clock that the drill sets
-		"../backups/program_test.go pkg/deadline":   true,
-		"../backups/site_test.go pkg/etcd/etcdtest": true, // it starts etcd
-		"../judge/dial.go test/certs":               true, // it signs the judge's own certificate
+		"../backups/program_test.go pkg/cmd":             true, // it is the program's main, with a clock that the drill sets
+		"../backups/program_test.go pkg/deadline":        true,
+		"../backups/site_test.go pkg/etcd/etcdtest":      true, // it starts etcd
+		"../backups/deeds_test.go pkg/etcd/etcdtest":     true, // it starts the drill cluster
+		"../backups/reporters_test.go pkg/etcd/etcdtest": true, // it finds a free port
+		"../judge/dial.go test/certs":                    true, // it signs the judge's own certificate
 	}
 	for _, name := range slices.Concat(top, below, certs, server) {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ImportsOnly)
