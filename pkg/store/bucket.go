@@ -169,10 +169,7 @@ func (b *Bucket) upload(ctx context.Context, key string, options blob.WriterOpti
 		return b.ownerOnly(as)
 	}
 	w, err := await(ctx, b.share, 0, func(func()) (*blob.Writer, error) {
-		if err := b.share.checkArchive(key); err != nil {
-			return nil, err
-		}
-		return b.NewWriter(writing, key, &options)
+		return b.share.create(key, cancel, func() (*blob.Writer, error) { return b.NewWriter(writing, key, &options) })
 	})
 	if err != nil {
 		return putError(key, explain(ctx, err))

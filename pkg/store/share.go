@@ -1,17 +1,21 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gocloud.dev/blob"
 )
 
 const (
@@ -44,9 +48,39 @@ func (s *share) checkArchive(key string) error {
 		s.seen.Store(dir, true)
 	}
 	if _, seen := s.seen.Load(dir); seen && errors.Is(err, fs.ErrNotExist) {
-		return &failure{ErrNoBucket, fmt.Errorf("the folder %s has disappeared: mount its share again", dir)}
+		return disappeared(dir)
 	}
 	return nil
+}
+
+func disappeared(dir string) error {
+	return &failure{ErrNoBucket, fmt.Errorf("the folder %s has disappeared: mount its share again", dir)}
+}
+
+// create calls open after checkArchive. open makes the folders of a key, so if the share is unmounted in between, it begins a new archive
+// after all. create then calls cancel, and takes that back.
+func (s *share) create(key string, cancel func(), open func() (*blob.Writer, error)) (*blob.Writer, error) {
+	parts := strings.SplitN(key, "/", 3)
+	if s == nil || len(parts) < 3 {
+		return open()
+	}
+	dir := filepath.Join(s.dir, parts[0], parts[1])
+	before, missing := os.Stat(dir)
+	if err := s.checkArchive(key); err != nil {
+		return nil, err
+	}
+	w, err := open()
+	if after, gone := os.Stat(dir); cmp.Or(missing, gone) != nil || os.SameFile(before, after) {
+		return w, err
+	}
+	cancel()
+	if err == nil {
+		_ = w.Close() // that deletes its file
+	}
+	for folder := path.Dir(key); folder != "."; folder = path.Dir(folder) {
+		_ = os.Remove(filepath.Join(s.dir, filepath.FromSlash(folder))) // only if it is empty
+	}
+	return nil, disappeared(dir)
 }
 
 // await returns the result of call, or ErrUnreachable if call neither returns nor reports progress within the limit
