@@ -55,6 +55,11 @@ type Options struct {
 	// ReadOnly means that the caller needs no client, for example because it only reads. If there is no
 	// certificate, members are then reached with the etcdctl in their pods.
 	ReadOnly bool
+	// ReadsKeys means that the caller reads many keys or the history. etcdctl can do that only slowly for a large member, so
+	// Offer is asked then, in spite of ReadOnly.
+	ReadsKeys bool
+	// NoBudget lets the members of [OpenOne] be asked for more than [etcd.Budget].
+	NoBudget bool
 	// ReadSettings means that the caller judges etcd's settings. On kubespray, further pods then read them from the nodes.
 	ReadSettings bool
 	// Measure means that the caller times the network. Members in pods then get Connects through the backup agents that run.
@@ -130,6 +135,11 @@ func OpenOne(ctx context.Context, options Options) (*Cluster, error) {
 	clusters, err := o.open(ctx)
 	if err != nil {
 		return nil, err
+	}
+	for _, m := range clusters[0].Members {
+		if keys := m.Keys(); keys != nil && o.NoBudget {
+			keys.LiftBudget()
+		}
 	}
 	return clusters[0], nil
 }

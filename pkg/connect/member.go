@@ -21,7 +21,7 @@ import (
 type Member struct {
 	etcd.Source // if Err is nil, Reader is set; so is Client, unless the transport is Exec
 	// Etcdctl runs the etcdctl in the member's pod. It is nil unless the transport is Exec.
-	Etcdctl etcd.Etcdctl
+	Etcdctl *etcd.Etcdctl
 	Pod     *discover.Pod // nil if it is not known
 	// MetricsPage reads a page from the member's metrics URL, which needs no certificate. It is nil if
 	// the URL can't be reached.

@@ -16,7 +16,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
@@ -39,14 +38,18 @@ func (o *opener) openPods(ctx context.Context, k *Kubernetes, cluster discover.C
 	transport := PortForward
 	if wanted && certificate.empty() {
 		if !o.ReadOnly {
-			return o.offer(ctx, k, cluster)
+			return o.offer(ctx, k, cluster, Access{Image: o.RelayImage})
 		}
 		transport = Exec
 	}
 	if err := o.preflight(ctx, k.Client, needs(transport, cluster.Namespace)); err != nil {
 		return nil, err
 	}
-	return o.openThrough(k, cluster, transport, certificate)
+	c, err := o.openThrough(k, cluster, transport, certificate)
+	if err != nil || transport != Exec {
+		return c, err
+	}
+	return o.offerIfLarge(ctx, k, c)
 }
 
 // openThrough opens every pod with exec or port-forwards.
@@ -95,45 +98,6 @@ func (o *opener) podCertificate(ctx context.Context, k *Kubernetes, cluster disc
 // skip verification.
 func needsCertificate(cluster discover.Cluster) bool {
 	return slices.ContainsFunc(cluster.Pods, func(pod discover.Pod) bool { return pod.TLS })
-}
-
-// Access describes how a node's own certificate would be used to reach a cluster.
-type Access struct {
-	Transport Transport // Relay or Helper
-	Cluster   string
-	Image     string        // of the pods
-	Places    []relay.Place // the nodes and files
-	Settings  string        // the file from which further pods read etcd's settings; usually empty
-}
-
-// offer asks for permission to use the nodes' own certificates, and then does so. If the user can't be
-// asked, or the answer is no, the error is that there is no certificate.
-func (o *opener) offer(ctx context.Context, k *Kubernetes, cluster discover.Cluster) (*Cluster, error) {
-	none := fmt.Errorf("etcd %q %w", cluster.Name, ErrNeedsCertificate)
-	if o.Offer == nil {
-		return nil, none
-	}
-	places, err := relayPlaces(cluster)
-	if err != nil {
-		return nil, none
-	}
-	access := Access{Transport: Relay, Cluster: cluster.Name, Image: o.RelayImage, Places: places}
-	if o.RelayImage == "" { // a relay is better: the key stays on the node
-		plan, err := o.planHelper(ctx, k.Client, cluster)
-		if err != nil {
-			return nil, none
-		}
-		access.Transport, access.Image, access.Places = Helper, plan.image, []relay.Place{plan.place}
-	}
-	switch agreed, err := o.Offer(ctx, access); {
-	case err != nil:
-		return nil, err
-	case !agreed:
-		return nil, none
-	case access.Transport == Relay:
-		return o.openRelays(ctx, k, cluster)
-	}
-	return o.openHelped(ctx, k, cluster)
 }
 
 // member returns the member that runs in pod, with its metrics URL.
@@ -192,11 +156,11 @@ func (m *Member) exec(dialer dialer, refused *refusals) {
 		m.Err = errors.New("no certificate was given, and its image has no etcdctl")
 		return
 	}
-	m.Etcdctl = func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
+	m.Etcdctl = etcd.NewEtcdctl(func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
 		err := dialer.Pipe(ctx, podID(*m.Pod), m.Pod.ExecContainer, etcdctlArgv(ctx, m.Pod.Exec, args), stdin, stdout)
 		refused.note(err, "pods/exec", m.Pod.Namespace)
 		return err
-	}
+	})
 	m.Reader = &etcd.Ctl{MetricsPage: m.MetricsPage, Run: func(ctx context.Context, args ...string) ([]byte, error) {
 		argv := etcdctlArgv(ctx, m.Pod.Exec, args)
 		var out answer

@@ -62,3 +62,8 @@ func unclaimedAlarms(alarms map[ID][]string, views []MemberView) []Alarm {
 	})
 	return unclaimed
 }
+
+// IsFull reports whether etcd refuses writes for lack of space.
+func (s Status) IsFull() bool {
+	return slices.ContainsFunc(s.Alarms(), func(a Alarm) bool { return a.Type == "NOSPACE" })
+}

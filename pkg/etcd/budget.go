@@ -16,10 +16,11 @@ import (
 // Only two sizes are known beforehand: no answer is larger than the database's size in use, and no value is larger than a request.
 //
 //   - For a range, the member decodes the values of Limit keys and one more. Before etcd 3.7 it also does if only the keys are
-//     wanted (rangeKeys in server/storage/mvcc/kvstore_txn.go). So a [Client] asks a large member for few keys at a time.
+//     wanted (rangeKeys in server/storage/mvcc/kvstore_txn.go). So [Keys] asks a large member for few keys at a time.
 //   - For a watch, it decodes all changes of the watched keys up to its newest revision, however few of them are read, and
-//     whether or not it sends fragments (syncWatchers in server/storage/mvcc/watchable_store.go). See [Client.CheckWatch].
-//   - A snapshot is sent in small pieces. Readers take one for what doesn't fit.
+//     whether or not it sends fragments (syncWatchers in server/storage/mvcc/watchable_store.go). See [Keys.CheckWatch].
+//   - A snapshot is sent in small pieces. Readers take one for what doesn't fit. etcdctl can only write it to a file, so that
+//     needs a [Client].
 
 const (
 	// Budget is how many bytes of values a member may have to hold for one client. It needs up to four times as much memory:
@@ -48,26 +49,59 @@ func (s Status) listsKeysCheaply() bool {
 	return err == nil && !version.LessThan(semver.Version{Major: 3, Minor: 7})
 }
 
-// budget is what a client knows of its member's size, and what it has asked for.
+// holdsOnlyWatched reports whether a watch makes the member hold only the changes of the watched keys. etcd 3.6.0 to 3.6.8 hold
+// those of all keys (kvsToEvents in server/storage/mvcc/watchable_store.go).
+func (s Status) holdsOnlyWatched() bool {
+	version, err := semver.NewVersion(s.Version)
+	return err == nil && (version.Minor != 6 || version.Patch > 8)
+}
+
+// requests are those of one transport, without any limit.
+type requests interface {
+	status(ctx context.Context) (Status, error)
+	get(ctx context.Context, r Range) (Batch, error)
+	// getMany answers ranges in one transaction.
+	getMany(ctx context.Context, ranges []Range) ([]Batch, error)
+	watch(ctx context.Context, request watchRequest, each func(watchAnswer) bool) error
+}
+
+// budget reads a member's keys within the [Budget]. It has what is known of the member's size, and what it was asked for.
 type budget struct {
-	status   atomic.Pointer[Status] // the last one
-	values   *semaphore.Weighted    // that a large member is reading
-	measured measuredHistory
+	member     requests
+	lastStatus atomic.Pointer[Status]
+	values     *semaphore.Weighted // that a large member is reading
+	measured   measuredHistory
+	lifted     atomic.Bool
 }
 
 // valuesAtOnce fit in the [Budget] whatever their size.
 const valuesAtOnce = Budget / largestValue
 
-// recentStatus returns a status that is at most statusLife old. If the member gives none, it is that of an unknown size.
-func (c *Client) recentStatus(ctx context.Context) Status {
-	if last := c.budget.status.Load(); last != nil && time.Since(last.At) < statusLife {
+func newBudget(member requests) *budget {
+	return &budget{member: member, values: semaphore.NewWeighted(valuesAtOnce)}
+}
+
+// LiftBudget implements [Keys].
+func (b *budget) LiftBudget() { b.lifted.Store(true) }
+
+// RecentStatus returns a status that is at most statusLife old. If the member gives none, it is that of an unknown size.
+func (b *budget) RecentStatus(ctx context.Context) Status {
+	if last := b.lastStatus.Load(); last != nil && time.Since(last.At) < statusLife {
 		return *last
 	}
-	status, err := c.status(ctx)
+	status, err := b.member.status(ctx)
 	if err != nil && ctx.Err() == nil {
-		c.budget.status.Store(&Status{At: time.Now()})
+		b.lastStatus.Store(&Status{At: time.Now()})
 	}
 	return status
+}
+
+// rangeStatus returns the status by which ranges are limited.
+func (b *budget) rangeStatus(ctx context.Context) Status {
+	if b.lifted.Load() {
+		return Status{DBSizeInUse: Budget}
+	}
+	return b.RecentStatus(ctx)
 }
 
 // isCostly reports whether a range has to be read a few keys at a time.
@@ -80,7 +114,7 @@ const keyBytes = 16 << 10
 
 // SnapshotKeys returns from how many keys on a snapshot is faster than ranges that keep to the [Budget].
 func (c *Client) SnapshotKeys(ctx context.Context, keysOnly bool) int64 {
-	status := c.recentStatus(ctx)
+	status := c.rangeStatus(ctx)
 	if !status.isCostly(keysOnly) || status.DBSize == 0 {
 		return math.MaxInt64
 	}

@@ -3,9 +3,8 @@ package etcd
 import (
 	"context"
 	"math"
-
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
+	"slices"
+	"strings"
 )
 
 // decoded returns the most values that a member decodes for the range.
@@ -20,39 +19,50 @@ func (r Range) decoded() int64 {
 }
 
 // Get implements [Keys]. It keeps to the [Budget].
-func (c *Client) Get(ctx context.Context, r Range) (Batch, error) {
-	if r.decoded() > 2 && c.recentStatus(ctx).isCostly(r.KeysOnly) {
+func (b *budget) Get(ctx context.Context, r Range) (Batch, error) {
+	if r.decoded() > 2 && b.rangeStatus(ctx).isCostly(r.KeysOnly) {
 		values := min(r.decoded(), valuesAtOnce)
-		if err := c.budget.values.Acquire(ctx, values); err != nil {
+		if err := b.values.Acquire(ctx, values); err != nil {
 			return Batch{}, err
 		}
-		defer c.budget.values.Release(values)
+		defer b.values.Release(values)
 		r.Limit = values - 1
 	}
-	answer, err := pb.NewKVClient(c.raw.ActiveConnection()).Range(ctx, r.request(), grpc.MaxCallRecvMsgSize(math.MaxInt32))
-	return batchOf(answer), err
+	return b.member.get(ctx, r)
 }
 
 // GetMany implements [Keys]. It keeps to the [Budget], so a large member may get several transactions.
-func (c *Client) GetMany(ctx context.Context, ranges []Range) ([]Batch, error) {
-	status, values := c.recentStatus(ctx), int64(0)
+func (b *budget) GetMany(ctx context.Context, ranges []Range) ([]Batch, error) {
+	status, values := b.rangeStatus(ctx), int64(0)
 	for _, r := range ranges {
 		if status.isCostly(r.KeysOnly) {
 			values += r.decoded()
 		}
 	}
 	if values <= valuesAtOnce {
-		return c.transact(ctx, ranges, values, false)
+		return b.transact(ctx, ranges, values)
 	}
-	counted, err := c.transact(ctx, ranges, 0, true)
+	counted, err := b.count(ctx, ranges, status)
 	if err != nil {
 		return nil, err
 	}
-	return c.getCounted(ctx, ranges, counted)
+	return b.getCounted(ctx, ranges, counted)
+}
+
+// count returns batches that have only a Count, which is at least the number of keys in each range.
+func (b *budget) count(ctx context.Context, ranges []Range, status Status) ([]Batch, error) {
+	if strings.HasPrefix(status.Version, "3.4.") { // its etcdctl has no --count-only
+		return slices.Repeat([]Batch{{Count: math.MaxInt32}}, len(ranges)), nil
+	}
+	counts := slices.Clone(ranges)
+	for i := range counts {
+		counts[i].countOnly = true
+	}
+	return b.member.getMany(ctx, counts)
 }
 
 // getCounted reads ranges in as few transactions as their counts allow. batches has only those counts, and is filled in.
-func (c *Client) getCounted(ctx context.Context, ranges []Range, batches []Batch) ([]Batch, error) {
+func (b *budget) getCounted(ctx context.Context, ranges []Range, batches []Batch) ([]Batch, error) {
 	var places []int
 	var firsts []Range // the first keys of each range that has any
 	for i, r := range ranges {
@@ -66,12 +76,12 @@ func (c *Client) getCounted(ctx context.Context, ranges []Range, batches []Batch
 		for ; n < len(firsts) && values+firsts[n].decoded() <= valuesAtOnce; n++ {
 			values += firsts[n].decoded()
 		}
-		answers, err := c.transact(ctx, firsts[:n], values, false)
+		answers, err := b.transact(ctx, firsts[:n], values)
 		if err != nil {
 			return nil, err
 		}
 		for i, place := range places[:n] {
-			batches[place], err = c.complete(ctx, ranges[place], answers[i])
+			batches[place], err = b.complete(ctx, ranges[place], answers[i])
 			if err != nil {
 				return nil, err
 			}
@@ -90,11 +100,11 @@ func (r Range) wanted() int64 {
 }
 
 // complete adds to the first keys of a range the others that it asks for.
-func (c *Client) complete(ctx context.Context, r Range, batch Batch) (Batch, error) {
+func (b *budget) complete(ctx context.Context, r Range, batch Batch) (Batch, error) {
 	for batch.More && int64(len(batch.Records)) < r.wanted() {
 		rest := r
 		rest.From, rest.Limit = batch.Records[len(batch.Records)-1].Key+"\x00", r.wanted()-int64(len(batch.Records))
-		next, err := c.Get(ctx, rest)
+		next, err := b.Get(ctx, rest)
 		if err != nil {
 			return Batch{}, err
 		}
@@ -103,27 +113,13 @@ func (c *Client) complete(ctx context.Context, r Range, batch Batch) (Batch, err
 	return batch, nil
 }
 
-// transact sends ranges in one transaction, as soon as a number of values fit in the budget. Counting reads only the index.
-func (c *Client) transact(ctx context.Context, ranges []Range, values int64, countOnly bool) ([]Batch, error) {
-	gets := make([]*pb.RequestOp, len(ranges))
-	for i, r := range ranges {
-		request := r.request()
-		request.CountOnly = countOnly
-		gets[i] = &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: request}}
-	}
+// transact sends ranges in one transaction, as soon as a number of values fit in the budget.
+func (b *budget) transact(ctx context.Context, ranges []Range, values int64) ([]Batch, error) {
 	if values > 0 {
-		if err := c.budget.values.Acquire(ctx, values); err != nil {
+		if err := b.values.Acquire(ctx, values); err != nil {
 			return nil, err
 		}
-		defer c.budget.values.Release(values)
+		defer b.values.Release(values)
 	}
-	answer, err := pb.NewKVClient(c.raw.ActiveConnection()).Txn(ctx, &pb.TxnRequest{Success: gets}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
-	if err != nil {
-		return nil, err
-	}
-	batches := make([]Batch, len(ranges))
-	for i, response := range answer.Responses {
-		batches[i] = batchOf(response.GetResponseRange())
-	}
-	return batches, nil
+	return b.member.getMany(ctx, ranges)
 }

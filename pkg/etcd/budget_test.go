@@ -37,6 +37,12 @@ func largeMember(t *testing.T) (*etcdtest.Server, *etcd.Client) {
 func TestALargeMemberIsAskedForFewValues(t *testing.T) {
 	t.Parallel()
 	s, client := largeMember(t)
+	checkLargeRanges(t, s, client)
+}
+
+// checkLargeRanges reads the keys of a largeMember.
+func checkLargeRanges(t *testing.T, s *etcdtest.Server, client etcd.Keys) {
+	t.Helper()
 	batch, err := client.Get(t.Context(), etcd.Prefix("/b/"))
 	n := len(batch.Records)
 	fits, goesOn := 0 < n && n<<20 <= etcd.Budget, batch.More && batch.Count == largeValues
@@ -73,10 +79,17 @@ func TestALargeMemberIsAskedForFewValues(t *testing.T) {
 func TestCheckWatch(t *testing.T) {
 	t.Parallel()
 	s, client := largeMember(t)
+	checkWatches(t, s, client, nil)
+}
+
+// checkWatches checks the history of a largeMember. ofOneKey is the result for a key that has hardly changed.
+func checkWatches(t *testing.T, s *etcdtest.Server, client etcd.Keys, ofOneKey error) {
+	t.Helper()
 	afterLarge := s.Revision(t) + 1
 	for range 60 {
 		s.Put(t, "/a/000", "busy")
 	}
+	s.Put(t, "compact_rev_key", "a key without a slash")
 	check := func(name, key string, from int64, want error) {
 		t.Helper()
 		if err := client.CheckWatch(t.Context(), key, from); !errors.Is(err, want) {
@@ -88,8 +101,35 @@ func TestCheckWatch(t *testing.T) {
 	s.Put(t, "/a/000", "later")
 	check("the same with a few large ones", "/a/", afterLarge-3, nil)
 	check("large changes before small ones", "", 102, etcd.ErrLargeHistory)
-	check("a key that has hardly changed", "/a/001", 102, nil)
+	check("a key that has hardly changed", "/a/001", 102, ofOneKey)
 	check("a key that may have had earlier lives", "/b/010", 102, etcd.ErrLargeHistory)
 	s.Compact(t, 103)
 	check("compacted revisions", "", 102, nil)
+}
+
+func TestALongHistoryIsMeasuredOnlyWithoutASnapshot(t *testing.T) {
+	t.Parallel()
+	s, client := largeMember(t)
+	from := s.Revision(t) + 1
+	for range 400 {
+		s.Etcd.Server.KV().Put([]byte("/a/000"), []byte("busy"), 0)
+	}
+	if err := client.CheckWatch(t.Context(), "/a/", from); !errors.Is(err, etcd.ErrLargeHistory) {
+		t.Errorf("CheckWatch: got %v, want ErrLargeHistory", err)
+	}
+	if err := client.MeasureWatch(t.Context(), "/a/", from); err != nil {
+		t.Errorf("MeasureWatch: %v", err)
+	}
+}
+
+func TestALiftedBudgetLimitsNothing(t *testing.T) {
+	t.Parallel()
+	_, client := largeMember(t)
+	client.LiftBudget()
+	if batch, err := client.Get(t.Context(), etcd.Prefix("/b/")); err != nil || len(batch.Records) != largeValues {
+		t.Errorf("%d keys, %v", len(batch.Records), err)
+	}
+	if err := client.CheckWatch(t.Context(), "", 2); err != nil {
+		t.Error(err)
+	}
 }

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -9,7 +10,6 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
@@ -17,53 +17,67 @@ import (
 // ErrLargeHistory means that the changes since a revision are not known to fit in the [Budget].
 var ErrLargeHistory = errors.New("sending its history could make the member run out of memory")
 
+// errMeasured ends the watch that runs beside a measurement.
+var errMeasured = errors.New("the history is measured")
+
 // A member serves a watch of the past every 100 ms, so measuring a revision takes as long as revisionBytes of a snapshot.
 const (
-	revisionBytes = 256 << 10
-	leastMeasured = 20 * valuesAtOnce // revisions
-	mostMeasured  = 250 * valuesAtOnce
-	hopeless      = 2 * Budget       // bytes that a history is expected to have
-	checkLimit    = 10 * time.Second // for each request
+	revisionBytes     = 256 << 10
+	leastMeasured     = 20 * valuesAtOnce // revisions
+	patientlyMeasured = 64 * valuesAtOnce // without a snapshot; through etcdctl, that takes half a minute
+	mostMeasured      = 250 * valuesAtOnce
+	hopeless          = 2 * Budget       // bytes that a history is expected to have
+	checkLimit        = 10 * time.Second // for each request
 )
 
-// CheckWatch returns nil if a watch from a revision on keeps to the [Budget], and otherwise [ErrLargeHistory] or why the
-// member can't be asked. key is that of [ReadChanges], or empty for all. It measures a history if that is faster than a snapshot.
-func (c *Client) CheckWatch(ctx context.Context, key string, from int64) error {
+// CheckWatch implements [Keys].
+func (b *budget) CheckWatch(ctx context.Context, key string, from int64) error {
+	return b.checkWatch(ctx, key, from, leastMeasured)
+}
+
+// MeasureWatch implements [Keys].
+func (b *budget) MeasureWatch(ctx context.Context, key string, from int64) error {
+	return b.checkWatch(ctx, key, from, patientlyMeasured)
+}
+
+// checkWatch measures a history of up to a number of revisions, or more if a snapshot would take longer.
+func (b *budget) checkWatch(ctx context.Context, key string, from, revisions int64) error {
+	if b.lifted.Load() {
+		return nil
+	}
 	bounded, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, checkLimit))
 	defer cancel()
-	status, err := c.status(bounded)
+	status, err := b.member.status(bounded)
 	if err == nil && status.Revision-from < status.Room(0) {
 		return nil
 	}
-	// This also serves a user who gets no status.
-	answer, err := c.raw.Get(bounded, "\x00", clientv3.WithCountOnly(), clientv3.WithSerializable(), clientv3.WithRev(from))
-	switch {
-	case errors.Is(err, rpctypes.ErrCompacted), errors.Is(err, rpctypes.ErrFutureRev): // the member has nothing to send
+	first := Range{From: cmp.Or(key, compactKey), Revision: from, KeysOnly: true, Serializable: true}
+	then, err := b.member.get(bounded, first)
+	if errors.Is(err, rpctypes.ErrCompacted) || errors.Is(err, rpctypes.ErrFutureRev) { // the member has nothing to send
 		return nil
+	}
+	if err != nil {
+		return err
+	}
+	first.Revision = 0
+	now, err := b.member.get(bounded, first) // it names the newest revision also to a user who gets no status
+	switch {
 	case err != nil:
 		return err
-	case key != "" && !isPrefix(key) && c.countWrites(bounded, key, from) <= valuesAtOnce:
+	case !isPrefix(key) && status.holdsOnlyWatched() && countWrites(then.Records, now.Records) <= valuesAtOnce:
 		return nil
-	case answer.Header.Revision-from > min(max(status.DBSize/revisionBytes, leastMeasured), mostMeasured):
+	case now.head-from > min(max(status.DBSize/revisionBytes, revisions), mostMeasured):
 		return ErrLargeHistory
 	}
-	return c.measureHistory(ctx, from, answer.Header.Revision)
+	return b.measureHistory(ctx, from, now.head)
 }
 
-// countWrites returns at least how often a key was written from a revision on. That is known if it has existed all the time.
-func (c *Client) countWrites(ctx context.Context, key string, from int64) int64 {
-	get := func(revision int64) clientv3.Op {
-		return clientv3.OpGet(key, clientv3.WithRev(revision), clientv3.WithKeysOnly(), clientv3.WithSerializable())
-	}
-	answer, err := c.raw.Txn(ctx).Then(get(from), get(0)).Commit()
-	if err != nil {
-		return math.MaxInt64
-	}
-	then, now := answer.Responses[0].GetResponseRange().GetKvs(), answer.Responses[1].GetResponseRange().GetKvs()
+// countWrites returns at least how often a key was written between two answers. That is known if it has existed all the time.
+func countWrites(then, now []Record) int64 {
 	if len(then)+len(now) < 2 || then[0].CreateRevision != now[0].CreateRevision {
 		return math.MaxInt64
 	}
-	return now[0].Version - then[0].Version + 1
+	return now[0].version - then[0].version + 1
 }
 
 // stretch is the revisions first to last, with the size of their changes.
@@ -76,16 +90,18 @@ type measuredHistory struct {
 }
 
 // measureHistory goes back from head in steps. Each adds only as many revisions as fit beside those that are measured.
-func (c *Client) measureHistory(ctx context.Context, from, head int64) error {
-	earlier := &c.budget.measured
+func (b *budget) measureHistory(ctx context.Context, from, head int64) error {
+	earlier := &b.measured
 	earlier.Lock()
 	defer earlier.Unlock()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	var later atomic.Int64 // the bytes that are written meanwhile
-	go func() {
-		_ = c.AllChanges(ctx, head+1, math.MaxInt64, func(e Event) { later.Add(e.size()) }) // the steps fail as well
-	}()
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(errMeasured)
+	watching.Go(func() {
+		_ = b.AllChanges(ctx, head+1, math.MaxInt64, func(e Event) { later.Add(e.size()) }) // the steps fail as well
+	})
 	known := stretch{first: head + 1, last: head}
 	for {
 		room := Status{}.Room(2 * (known.bytes + later.Load())) // the member still has the garbage of the last step
@@ -105,7 +121,7 @@ func (c *Client) measureHistory(ctx context.Context, from, head int64) error {
 		if earlier.last+1 < known.first {
 			first = max(first, earlier.last+1)
 		}
-		bytes, err := c.measure(ctx, first, known.first-1)
+		bytes, err := b.measure(ctx, first, known.first-1)
 		if errors.Is(err, rpctypes.ErrCompacted) {
 			return nil
 		}
@@ -117,10 +133,10 @@ func (c *Client) measureHistory(ctx context.Context, from, head int64) error {
 }
 
 // measure returns the size of the changes of the revisions first to last.
-func (c *Client) measure(ctx context.Context, first, last int64) (bytes int64, err error) {
+func (b *budget) measure(ctx context.Context, first, last int64) (bytes int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, deadline.Scale(ctx, checkLimit))
 	defer cancel()
-	err = c.AllChanges(ctx, first, last, func(e Event) { bytes += e.size() })
+	err = b.AllChanges(ctx, first, last, func(e Event) { bytes += e.size() })
 	return bytes, err
 }
 

@@ -12,7 +12,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 )
@@ -47,7 +46,7 @@ type Client struct {
 	login    *login
 	raw      *clientv3.Client
 	floor    atomic.Int64 // the last that Bounds has found
-	budget   budget
+	*budget
 }
 
 // TLSConfig returns a copy of the client's CAs and certificate, for other ports than its own. It may be nil.
@@ -77,8 +76,8 @@ func Open(endpoint Endpoint, options Options) (*Client, error) {
 		options:  options,
 		link:     newLink(endpoint, u, options.TLS),
 		login:    newLogin(options.Username, options.Password),
-		budget:   budget{values: semaphore.NewWeighted(valuesAtOnce)},
 	}
+	c.budget = newBudget(c)
 	c.raw, err = clientv3.New(clientv3.Config{
 		Endpoints:            []string{u.Scheme + "://" + u.Host},
 		DialKeepAliveTime:    keepAlive,

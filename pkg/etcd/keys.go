@@ -12,9 +12,9 @@ import (
 // Keys reads and writes the keys of one member: a [Client] over gRPC, or an [Etcdctl] in the member's pod. For a
 // compacted revision, errors match rpctypes.ErrCompacted. [ReadRange] and [ReadChanges] read more than one answer has.
 type Keys interface {
-	// Get sends one request. The answer may have fewer keys than the Limit, and then says that there are More.
+	// Get sends one request, within the [Budget]. The answer may have fewer keys than the Limit, and then says that there are More.
 	Get(ctx context.Context, r Range) (Batch, error)
-	// GetMany answers up to [MostOperations] requests at once, each up to its Limit.
+	// GetMany answers up to [MostOperations] requests, each up to its Limit. A large member may get several transactions.
 	GetMany(ctx context.Context, ranges []Range) ([]Batch, error)
 	// Bounds returns the oldest revision that can be read, and the newest. It needs a quorum.
 	Bounds(ctx context.Context) (floor, head int64, err error)
@@ -22,6 +22,14 @@ type Keys interface {
 	CompactRevision(ctx context.Context) (int64, error)
 	// AllChanges calls each, in order, for the changes of the revisions first to last, which must exist.
 	AllChanges(ctx context.Context, first, last int64, each func(Event)) error
+
+	// CheckWatch returns nil if a watch from a revision on keeps to the [Budget], and otherwise [ErrLargeHistory] or why the
+	// member can't be asked. key is that of [ReadChanges], or empty for all. It measures a history if that is faster than a snapshot.
+	CheckWatch(ctx context.Context, key string, from int64) error
+	// MeasureWatch is CheckWatch for a reader who can take no snapshot. It measures a longer history.
+	MeasureWatch(ctx context.Context, key string, from int64) error
+	// LiftBudget lets every request through from now on, whatever memory the member needs for it.
+	LiftBudget()
 
 	// Create writes keys in one transaction, but only if none of them exists. It returns the revision of the write, or 0
 	// if a key exists and nothing was written.
@@ -55,6 +63,7 @@ type Range struct {
 	Limit        int64  // the most keys; 0 for all
 	KeysOnly     bool
 	Serializable bool // the member answers by itself, even without a quorum
+	countOnly    bool // only the Count is needed, which a member reads from its index
 }
 
 // Prefix returns the range of the keys that begin with prefix.
@@ -75,6 +84,7 @@ type Batch struct {
 	Records []Record
 	More    bool  // the Limit has left keys out
 	Count   int64 // of all keys in the range, whatever the Limit
+	head    int64 // the member's newest revision
 }
 
 // KeyValue is a key with its value.
@@ -90,6 +100,7 @@ type Record struct {
 	CreateRevision int64
 	ModRevision    int64
 	Lease          int64 // 0 if it has none
+	version        int64 // how often it was written since its creation
 }
 
 // Event is one change of a key.

@@ -45,7 +45,7 @@ type watchAnswer struct {
 	revision  int64 // etcd's newest
 }
 
-func isPrefix(key string) bool { return strings.HasSuffix(key, "/") }
+func isPrefix(key string) bool { return key == "" || strings.HasSuffix(key, "/") }
 
 // watchPatiently passes answers to each until it returns false. If a watch stays silent, another continues after the
 // last change. The caller's askAfter is the time that a request takes to reach etcd.
@@ -86,6 +86,25 @@ func isProxy(ctx context.Context, keys Keys) bool {
 	defer cancel()
 	_, err := client.Members(ctx)
 	return errors.Is(err, ErrProxy)
+}
+
+// AllChanges implements [Keys]. It needs no sign of progress, because every revision changes a key.
+func (b *budget) AllChanges(ctx context.Context, first, last int64, each func(Event)) (err error) {
+	watchErr := b.member.watch(ctx, watchRequest{from: first}, func(answer watchAnswer) bool {
+		if answer.compacted > 0 {
+			err = CompactedError{answer.compacted}
+			return false
+		}
+		reached := int64(0)
+		for _, change := range answer.changes {
+			reached = change.ModRevision
+			if reached <= last {
+				each(change)
+			}
+		}
+		return reached < last
+	})
+	return errors.Join(err, watchErr)
 }
 
 // ReadChanges yields the changes of a key between two revisions, including both. If the key ends with a slash, it yields

@@ -66,7 +66,7 @@ func TestPostponedProgress(t *testing.T) {
 		for _, key := range []string{"a/b", "a/"} {
 			synctest.Test(t, func(t *testing.T) {
 				server := &postponing{catchUp: catchUp}
-				if got, want := changes(t.Context(), etcd.Etcdctl(server.run), key, 2, 9), "3  false <nil>\n5  true <nil>\n"; got != want {
+				if got, want := changes(t.Context(), etcd.NewEtcdctl(server.run), key, 2, 9), "3  false <nil>\n5  true <nil>\n"; got != want {
 					t.Errorf("%s after %s: got %q, want %q", key, catchUp, got, want)
 				}
 				if started, ended := server.started.Load(), server.ended.Load(); started != watches || ended != watches {
@@ -81,7 +81,7 @@ func TestSilenceEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &postponing{catchUp: time.Hour}
 		var last error
-		for _, last = range etcd.ReadChanges(t.Context(), etcd.Etcdctl(server.run), "a/b", 2, 9) {
+		for _, last = range etcd.ReadChanges(t.Context(), etcd.NewEtcdctl(server.run), "a/b", 2, 9) {
 		}
 		if !errors.Is(last, etcd.ErrSilent) {
 			t.Errorf("got %v, want ErrSilent", last)
@@ -92,7 +92,7 @@ func TestSilenceEnds(t *testing.T) {
 func TestSlowReaderIsNoSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &postponing{}
-		for _, err := range etcd.ReadChanges(t.Context(), etcd.Etcdctl(server.run), "a/b", 2, 9) {
+		for _, err := range etcd.ReadChanges(t.Context(), etcd.NewEtcdctl(server.run), "a/b", 2, 9) {
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -108,7 +108,7 @@ func TestSlowReaderIsNoSilence(t *testing.T) {
 func TestBoundsBeforeTheFirstCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &postponing{catchUp: time.Hour}
-		floor, head, err := etcd.Etcdctl(server.run).Bounds(t.Context())
+		floor, head, err := etcd.NewEtcdctl(server.run).Bounds(t.Context())
 		known := floor == 1 && head == 9 && err == nil
 		if !known || server.started.Load() != 0 {
 			t.Errorf("from %d to %d with %d watches, %v", floor, head, server.started.Load(), err)

@@ -19,9 +19,21 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
-// Etcdctl runs the etcdctl in a member's pod with args, until it ends. Its error has etcdctl's standard error. As [Keys],
-// it needs no certificate.
-type Etcdctl func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error
+// Etcdctl is [Keys] through the etcdctl in a member's pod, which needs no certificate.
+type Etcdctl struct {
+	run RunEtcdctl
+	*budget
+}
+
+// RunEtcdctl runs an etcdctl with args, until it ends. Its error has etcdctl's standard error.
+type RunEtcdctl func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error
+
+// NewEtcdctl returns the keys of the member whose etcdctl is started by run.
+func NewEtcdctl(run RunEtcdctl) *Etcdctl {
+	e := &Etcdctl{run: run}
+	e.budget = newBudget(e)
+	return e
+}
 
 const (
 	maxAnswer   = 512 << 20       // bytes
@@ -37,21 +49,23 @@ type kvJSON struct {
 	CreateRevision int64  `json:"create_revision"`
 	ModRevision    int64  `json:"mod_revision"`
 	Lease          int64  `json:"lease"`
+	Version        int64  `json:"version"`
 }
 
 func (kv kvJSON) record() Record {
-	return Record{string(kv.Key), kv.Value, kv.CreateRevision, kv.ModRevision, kv.Lease}
+	return Record{string(kv.Key), kv.Value, kv.CreateRevision, kv.ModRevision, kv.Lease, kv.Version}
 }
 
 // rangeJSON is the answer to a get.
 type rangeJSON struct {
-	KVs   []kvJSON `json:"kvs"`
-	More  bool     `json:"more"`
-	Count int64    `json:"count"`
+	Header struct{ Revision int64 }
+	KVs    []kvJSON `json:"kvs"`
+	More   bool     `json:"more"`
+	Count  int64    `json:"count"`
 }
 
 func (r rangeJSON) batch() Batch {
-	batch := Batch{More: r.More, Count: r.Count}
+	batch := Batch{More: r.More, Count: r.Count, head: r.Header.Revision}
 	for _, kv := range r.KVs {
 		batch.Records = append(batch.Records, kv.record())
 	}
@@ -70,12 +84,21 @@ type txnJSON struct {
 	}
 }
 
-// Get implements [Keys]. A serializable read is a plain get if a command line can have its keys: an older etcd that is
+func (e *Etcdctl) status(ctx context.Context) (Status, error) {
+	ctl := Ctl{Run: func(ctx context.Context, args ...string) ([]byte, error) { return e.output(ctx, nil, args...) }}
+	status, err := ctl.Status(ctx)
+	if err == nil {
+		e.lastStatus.Store(&status)
+	}
+	return status, err
+}
+
+// get sends a serializable read as a plain get if a command line can have its keys: an older etcd that is
 // over its quota refuses even a transaction that only reads.
-func (e Etcdctl) Get(ctx context.Context, r Range) (Batch, error) {
+func (e *Etcdctl) get(ctx context.Context, r Range) (Batch, error) {
 	flags, keys := r.arguments()
 	if !r.Serializable || strings.Contains(strings.Join(keys, ""), "\x00") {
-		batches, err := e.GetMany(ctx, []Range{r})
+		batches, err := e.getMany(ctx, []Range{r})
 		if err != nil {
 			return Batch{}, err
 		}
@@ -85,8 +108,7 @@ func (e Etcdctl) Get(ctx context.Context, r Range) (Batch, error) {
 	return answer.batch(), err
 }
 
-// GetMany implements [Keys].
-func (e Etcdctl) GetMany(ctx context.Context, ranges []Range) ([]Batch, error) {
+func (e *Etcdctl) getMany(ctx context.Context, ranges []Range) ([]Batch, error) {
 	gets := make([]string, len(ranges))
 	for i, r := range ranges {
 		flags, keys := r.arguments()
@@ -114,7 +136,9 @@ func (e Etcdctl) GetMany(ctx context.Context, ranges []Range) ([]Batch, error) {
 // arguments returns the range as the arguments of etcdctl's get.
 func (r Range) arguments() (flags, keys []string) {
 	flags = []string{fmt.Sprintf("--rev=%d", r.Revision), fmt.Sprintf("--limit=%d", r.Limit)}
-	if r.KeysOnly {
+	if r.countOnly {
+		flags = append(flags, "--count-only")
+	} else if r.KeysOnly {
 		flags = append(flags, "--keys-only")
 	}
 	if r.Serializable {
@@ -130,7 +154,7 @@ func (r Range) arguments() (flags, keys []string) {
 }
 
 // pageSize is large from the start, because starting etcdctl takes longer than the request.
-func (e Etcdctl) pageSize(last []Record) (keys int64) {
+func (e *Etcdctl) pageSize(last []Record) (keys int64) {
 	const most = 200
 	if len(last) == 0 {
 		return most
@@ -140,7 +164,7 @@ func (e Etcdctl) pageSize(last []Record) (keys int64) {
 
 // txn runs operations in one transaction if all compares are true. They are passed on the standard input, because keys and
 // values can contain any byte.
-func (e Etcdctl) txn(ctx context.Context, compares, operations []string) (txnJSON, error) {
+func (e *Etcdctl) txn(ctx context.Context, compares, operations []string) (txnJSON, error) {
 	input := strings.Join(compares, "\n") + "\n\n" + strings.Join(operations, "\n") + "\n\n\n"
 	if len(compares) == 0 {
 		input = input[1:]
@@ -152,21 +176,32 @@ func (e Etcdctl) txn(ctx context.Context, compares, operations []string) (txnJSO
 	return answer, err
 }
 
-// runForJSON runs etcdctl, and decodes its output, which may have maxAnswer bytes. stdin may be nil.
-func runForJSON[T rangeJSON | txnJSON](ctx context.Context, e Etcdctl, stdin io.Reader, args ...string) (answer T, err error) {
+// output runs etcdctl, and returns its output, which may have maxAnswer bytes. stdin may be nil.
+func (e *Etcdctl) output(ctx context.Context, stdin io.Reader, args ...string) ([]byte, error) {
 	out := &boundedBuffer{left: maxAnswer}
-	err = deadline.UnlessSilent(ctx, execSilence, stdin, out, func(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
-		return e(ctx, stdin, stdout, args...)
+	err := deadline.UnlessSilent(ctx, execSilence, stdin, out, func(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
+		return e.run(ctx, stdin, stdout, args...)
 	})
 	switch {
 	case out.left < 0:
-		return answer, errLargeAnswer
+		return nil, errLargeAnswer
 	case err != nil && strings.Contains(err.Error(), "has been compacted"):
-		return answer, rpctypes.ErrCompacted
+		return nil, rpctypes.ErrCompacted
+	case err != nil && strings.Contains(err.Error(), rpctypes.ErrFutureRev.Error()):
+		return nil, rpctypes.ErrFutureRev
 	case err != nil:
+		return nil, err
+	}
+	return out.buffer.Bytes(), nil
+}
+
+// runForJSON runs etcdctl, and decodes its output.
+func runForJSON[T rangeJSON | txnJSON](ctx context.Context, e *Etcdctl, stdin io.Reader, args ...string) (answer T, err error) {
+	out, err := e.output(ctx, stdin, args...)
+	if err != nil {
 		return answer, err
 	}
-	if err := json.Unmarshal(out.buffer.Bytes(), &answer); err != nil {
+	if err := json.Unmarshal(out, &answer); err != nil {
 		return answer, fmt.Errorf("decode etcdctl's answer: %w", err)
 	}
 	return answer, nil
@@ -187,7 +222,7 @@ func (b *boundedBuffer) Write(p []byte) (int, error) {
 }
 
 // Bounds implements [Keys].
-func (e Etcdctl) Bounds(ctx context.Context) (floor, head int64, err error) {
+func (e *Etcdctl) Bounds(ctx context.Context) (floor, head int64, err error) {
 	var oldestErr error
 	var both sync.WaitGroup // starting etcdctl takes longer than the request
 	began := time.Now()
@@ -200,16 +235,18 @@ func (e Etcdctl) Bounds(ctx context.Context) (floor, head int64, err error) {
 	if oldestErr == nil { // it was never compacted
 		return 1, newest.Header.Revision, nil
 	}
-	refused := errors.Is(oldestErr, rpctypes.ErrCompacted)
+	if !errors.Is(oldestErr, rpctypes.ErrCompacted) { // the watch could be one of the whole history
+		return 0, 0, fmt.Errorf("read etcd's oldest revision: %w", oldestErr)
+	}
 	err = watchPatiently(ctx, e, watchRequest{key: "x", from: 1, askAfter: time.Since(began)}, func(answer watchAnswer) bool {
 		floor = answer.compacted
-		return refused && floor == 0 // before 3.5.8, a progress message may precede the compaction error
+		return floor == 0 // before 3.5.8, a progress message may precede the compaction error
 	})
 	return max(floor, 1), newest.Header.Revision, err
 }
 
 // CompactRevision implements [Keys]. It needs a quorum.
-func (e Etcdctl) CompactRevision(ctx context.Context) (int64, error) {
+func (e *Etcdctl) CompactRevision(ctx context.Context) (int64, error) {
 	floor, _, err := e.Bounds(ctx)
 	if floor == 1 {
 		return 0, err
@@ -221,7 +258,7 @@ func (e Etcdctl) CompactRevision(ctx context.Context) (int64, error) {
 func quote(s string) string { return strconv.QuoteToASCII(s) }
 
 // Create implements [Keys].
-func (e Etcdctl) Create(ctx context.Context, kvs []KeyValue) (revision int64, err error) {
+func (e *Etcdctl) Create(ctx context.Context, kvs []KeyValue) (revision int64, err error) {
 	compares, puts := make([]string, len(kvs)), make([]string, len(kvs))
 	for i, kv := range kvs {
 		compares[i] = "c(" + quote(kv.Key) + `) = "0"`
@@ -240,7 +277,7 @@ func (e Etcdctl) Create(ctx context.Context, kvs []KeyValue) (revision int64, er
 }
 
 // Rewrite implements [Keys].
-func (e Etcdctl) Rewrite(ctx context.Context, kv KeyValue, revision int64) error {
+func (e *Etcdctl) Rewrite(ctx context.Context, kv KeyValue, revision int64) error {
 	compare := fmt.Sprintf(`m(%s) = "%d"`, quote(kv.Key), revision)
 	if _, err := e.txn(ctx, []string{compare}, []string{"put " + quote(kv.Key) + " " + quote(string(kv.Value))}); err != nil {
 		return fmt.Errorf("write %s again: %w", kv.Key, err)
@@ -249,7 +286,7 @@ func (e Etcdctl) Rewrite(ctx context.Context, kv KeyValue, revision int64) error
 }
 
 // Remove implements [Keys].
-func (e Etcdctl) Remove(ctx context.Context, key string, revision int64) error {
+func (e *Etcdctl) Remove(ctx context.Context, key string, revision int64) error {
 	compare := fmt.Sprintf(`m(%s) = "%d"`, quote(key), revision)
 	if _, err := e.txn(ctx, []string{compare}, []string{"del " + quote(key)}); err != nil {
 		return fmt.Errorf("delete %s: %w", key, err)

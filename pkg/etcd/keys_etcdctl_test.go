@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
@@ -25,6 +27,9 @@ func TestExecWatchEnds(t *testing.T) {
 			t.Parallel()
 			run := func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
 				if args[0] == "txn" {
+					if asked, _ := io.ReadAll(stdin); strings.Contains(string(asked), "--rev=1 ") {
+						return rpctypes.ErrCompacted
+					}
 					_, err := io.WriteString(stdout, `{"header":{"revision":9}}`)
 					return err
 				}
@@ -41,7 +46,7 @@ func TestExecWatchEnds(t *testing.T) {
 			ended := make(chan struct{})
 			go func() {
 				defer close(ended)
-				if floor, head, err := etcd.Etcdctl(run).Bounds(t.Context()); floor != 3 || head != 9 || err != nil {
+				if floor, head, err := etcd.NewEtcdctl(run).Bounds(t.Context()); floor != 3 || head != 9 || err != nil {
 					t.Errorf("from %d to %d, %v", floor, head, err)
 				}
 			}()
@@ -77,7 +82,7 @@ func TestEarlyProgress(t *testing.T) {
 			}
 		}
 	}
-	if got, want := changes(t.Context(), etcd.Etcdctl(run), "a", 2, 9), "3  false <nil>\n5  true <nil>\n"; got != want {
+	if got, want := changes(t.Context(), etcd.NewEtcdctl(run), "a", 2, 9), "3  false <nil>\n5  true <nil>\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -13,17 +13,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
-// AllChanges implements [Keys]. It sees only the keys that begin with a slash.
-func (e Etcdctl) AllChanges(ctx context.Context, first, last int64, each func(Event)) error {
-	for event, err := range ReadChanges(ctx, e, "/", first, last) {
-		if err != nil {
-			return err
-		}
-		each(event)
-	}
-	return nil
-}
-
 // watchJSON is what a watch prints.
 type watchJSON struct {
 	Header          struct{ Revision int64 }
@@ -44,14 +33,14 @@ func (w watchJSON) answer() watchAnswer {
 }
 
 // watch ends etcdctl with an unknown flag, because it has no command to end a watch.
-func (e Etcdctl) watch(ctx context.Context, request watchRequest, each func(watchAnswer) bool) error {
+func (e *Etcdctl) watch(ctx context.Context, request watchRequest, each func(watchAnswer) bool) error {
 	running, disconnect := context.WithCancel(context.WithoutCancel(ctx))
 	defer disconnect()
 	input, commands := io.Pipe()
 	output, printed := io.Pipe()
 	ended := make(chan error, 1)
 	go func() {
-		err := e(running, input, printed, "watch", "-i", "-w", "json")
+		err := e.run(running, input, printed, "watch", "-i", "-w", "json")
 		_ = input.Close()
 		_ = printed.CloseWithError(errors.Join(io.EOF, err))
 		ended <- err
@@ -63,7 +52,7 @@ func (e Etcdctl) watch(ctx context.Context, request watchRequest, each func(watc
 		_ = commands.Close()
 	})
 	defer context.AfterFunc(ctx, func() {
-		if errors.Is(context.Cause(ctx), ErrSilent) { // etcdctl may outlive a connection that is only closed
+		if cause := context.Cause(ctx); errors.Is(cause, ErrSilent) || errors.Is(cause, errMeasured) { // etcdctl may outlive a connection that is only closed
 			quit()
 		} else {
 			disconnect()
@@ -82,7 +71,7 @@ func (e Etcdctl) watch(ctx context.Context, request watchRequest, each func(watc
 func sendWatch(ctx context.Context, commands io.Writer, request watchRequest) {
 	line := fmt.Sprintf("watch %s --rev=%d --prefix=%t\n", quote(request.key), request.from, isPrefix(request.key))
 	for pause := request.askAfter; ; line, pause = "progress\n", askEvery {
-		if _, err := io.WriteString(commands, line); err != nil || deadline.Sleep(ctx, pause) != nil {
+		if _, err := io.WriteString(commands, line); err != nil || pause == 0 || deadline.Sleep(ctx, pause) != nil {
 			return
 		}
 	}

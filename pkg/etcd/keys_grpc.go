@@ -4,22 +4,46 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
 )
 
 func (r Range) request() *pb.RangeRequest {
 	return &pb.RangeRequest{
-		Key: []byte(r.start()), RangeEnd: []byte(r.End), Revision: r.Revision, Limit: r.Limit, KeysOnly: r.KeysOnly, Serializable: r.Serializable,
+		Key: []byte(r.start()), RangeEnd: []byte(r.End), Revision: r.Revision, Limit: r.Limit,
+		KeysOnly: r.KeysOnly, CountOnly: r.countOnly, Serializable: r.Serializable,
 	}
 }
 
+func (c *Client) get(ctx context.Context, r Range) (Batch, error) {
+	answer, err := pb.NewKVClient(c.raw.ActiveConnection()).Range(ctx, r.request(), grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	return batchOf(answer), err
+}
+
+func (c *Client) getMany(ctx context.Context, ranges []Range) ([]Batch, error) {
+	gets := make([]*pb.RequestOp, len(ranges))
+	for i, r := range ranges {
+		gets[i] = &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: r.request()}}
+	}
+	answer, err := pb.NewKVClient(c.raw.ActiveConnection()).Txn(ctx, &pb.TxnRequest{Success: gets}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	if err != nil {
+		return nil, err
+	}
+	batches := make([]Batch, len(ranges))
+	for i, response := range answer.Responses {
+		batches[i] = batchOf(response.GetResponseRange())
+	}
+	return batches, nil
+}
+
 func batchOf(answer *pb.RangeResponse) Batch {
-	batch := Batch{More: answer.GetMore(), Count: answer.GetCount()}
+	batch := Batch{More: answer.GetMore(), Count: answer.GetCount(), head: answer.GetHeader().GetRevision()}
 	for _, kv := range answer.GetKvs() {
 		batch.Records = append(batch.Records, recordOf(kv))
 	}
@@ -27,7 +51,7 @@ func batchOf(answer *pb.RangeResponse) Batch {
 }
 
 func recordOf(kv *mvccpb.KeyValue) Record {
-	return Record{string(kv.Key), kv.Value, kv.CreateRevision, kv.ModRevision, kv.Lease}
+	return Record{string(kv.Key), kv.Value, kv.CreateRevision, kv.ModRevision, kv.Lease, kv.Version}
 }
 
 // pageSize begins with few keys. Their size shows how many fit in the next answer.

@@ -19,25 +19,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
-// AllChanges implements [Keys]. It needs no sign of progress, because every revision changes a key.
-func (c *Client) AllChanges(ctx context.Context, first, last int64, each func(Event)) (err error) {
-	watchErr := c.watch(ctx, watchRequest{from: first}, func(answer watchAnswer) bool {
-		if answer.compacted > 0 {
-			err = CompactedError{answer.compacted}
-			return false
-		}
-		reached := int64(0)
-		for _, change := range answer.changes {
-			reached = change.ModRevision
-			if reached <= last {
-				each(change)
-			}
-		}
-		return reached < last
-	})
-	return errors.Join(err, watchErr)
-}
-
 // watch asks for no fragments. They save the member little memory, and its time to cut them grows with the square of the changes
 // in each (sendFragments in server/etcdserver/api/v3rpc/watch.go). That is minutes if many Events have expired together.
 func (c *Client) watch(ctx context.Context, request watchRequest, each func(watchAnswer) bool) error {
@@ -105,7 +86,7 @@ func (c *Client) openWatch(ctx context.Context, request watchRequest) (pb.Watch_
 		return nil, err
 	}
 	keys := Range{From: request.key}
-	if request.key == "" || isPrefix(request.key) {
+	if isPrefix(request.key) {
 		keys = Prefix(request.key)
 	}
 	create := &pb.WatchCreateRequest{Key: []byte(keys.start()), RangeEnd: []byte(keys.End), StartRevision: request.from}

@@ -125,7 +125,7 @@ func TestReadRangeTakesShortAnswers(t *testing.T) {
 
 // throughEtcdctl is sortedKeys with the pages of an Etcdctl.
 type throughEtcdctl struct {
-	etcd.Etcdctl
+	*etcd.Etcdctl
 	member *sortedKeys
 	pages  []int
 }

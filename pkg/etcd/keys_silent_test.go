@@ -13,7 +13,7 @@ import (
 
 func TestASilentEtcdctlIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		silent := Etcdctl(func(ctx context.Context, _ io.Reader, _ io.Writer, _ ...string) error {
+		silent := NewEtcdctl(func(ctx context.Context, _ io.Reader, _ io.Writer, _ ...string) error {
 			<-ctx.Done()
 			return ctx.Err()
 		})

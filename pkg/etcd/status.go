@@ -54,7 +54,7 @@ func (c *Client) status(ctx context.Context) (Status, error) {
 		Latency:        now.Sub(began),
 		At:             now,
 	}
-	c.budget.status.Store(new(status))
+	c.lastStatus.Store(new(status))
 	return status, nil
 }
 

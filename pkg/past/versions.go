@@ -169,7 +169,7 @@ func (l Live) RangeMany(ctx context.Context, queries []Query) ([][]KeyValue, err
 	answers := make([][]KeyValue, len(queries))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(waveSize)
-	if _, inPod := l.Client.(etcd.Etcdctl); inPod { // each request is a process beside the member
+	if _, inPod := l.Client.(*etcd.Etcdctl); inPod { // each request is a process beside the member
 		group.SetLimit(2)
 	}
 	for sent := 0; sent < len(queries); {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -23,14 +22,10 @@ type Member struct {
 	Status   etcd.Status   // a recent one: its revision is reported on
 	Quota    int64         // 0 if it is not known
 	Timeout  time.Duration // of one request
+	NoBudget bool          // the member may be asked for more than [etcd.Budget]
 	Progress func(bytes int64)
 	// RaiseQuota is the first remedy if live data has filled the member.
 	RaiseQuota command.Text
-}
-
-// IsFull reports whether etcd refuses writes for lack of space.
-func IsFull(s etcd.Status) bool {
-	return slices.ContainsFunc(s.Alarms(), func(a etcd.Alarm) bool { return a.Type == "NOSPACE" })
 }
 
 // Live reports on a running member. It reads the newest changes, and then all keys as they were before those. It writes
@@ -55,7 +50,7 @@ func Live(ctx context.Context, m Member, o Options) (*Report, error) {
 // report returns a counter's report, with what only the member knows.
 func (m Member) report(c *counter, window Window, size, inUse int64) *Report {
 	database := c.database(size, inUse)
-	database.Quota, database.Full = max(m.Quota, 0), IsFull(m.Status)
+	database.Quota, database.Full = max(m.Quota, 0), m.Status.IsFull()
 	c.raiseQuota = m.RaiseQuota
 	return c.report(window, database)
 }
@@ -104,11 +99,10 @@ func (l *live) readChanges(ctx context.Context, floor int64) error {
 	return nil
 }
 
-// room returns how many revisions the next step may have, after some bytes were read. Each step of etcdctl takes a second, so
-// it can't keep to [etcd.Budget], and goes by averages.
+// room returns how many revisions the next step may have, after some bytes were read.
 func (l *live) room(read int64) int64 {
 	revisions := l.window.To - l.window.From
-	if _, inPod := l.Keys.(etcd.Etcdctl); inPod || !l.Status.IsLarge() {
+	if l.NoBudget || !l.Status.IsLarge() {
 		return historyRevisions - revisions
 	}
 	return min(l.Status.Room(2*read), largeRevisions-revisions) // the member still has the garbage of the last step
@@ -118,18 +112,13 @@ func (l *live) room(read int64) int64 {
 func (l *live) readStep(ctx context.Context, revisions int64) (bytes int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, l.Timeout)
 	defer cancel()
-	seen, last := int64(0), int64(0)
 	first := l.window.From - revisions + 1
 	err = l.Keys.AllChanges(ctx, first, l.window.From, func(event etcd.Event) {
 		bytes += int64(len(event.Key) + len(event.Value))
-		if event.ModRevision != last {
-			seen, last = seen+1, event.ModRevision
-		}
 		l.counter.change(snapshot.Record{Revision: event.ModRevision, Key: []byte(event.Key), Value: event.Value, Tombstone: event.Deleted})
 	})
 	if err == nil {
 		l.window.From -= revisions
-		l.window.Unseen += revisions - seen
 	}
 	return bytes, orSlow(ctx, orForgotten(first, err))
 }
@@ -155,7 +144,7 @@ func orSlow(ctx context.Context, err error) error {
 
 // readKeys counts the keys as they were at the start of the window.
 func (l *live) readKeys(ctx context.Context) error {
-	_, needsQuorum := l.Keys.(etcd.Etcdctl)
+	_, needsQuorum := l.Keys.(*etcd.Etcdctl)
 	keys := &pacedKeys{Keys: l.Keys, live: l, revision: l.window.From}
 	for kv, err := range etcd.ReadRange(ctx, keys, etcd.Range{From: "\x00", End: etcd.NoEnd, Serializable: !needsQuorum}, 0) {
 		if err != nil {

@@ -82,7 +82,7 @@ type Window struct {
 	To   int64 `json:"to"`
 	// Unread is the number of earlier revisions that a member has, but could not send without much work.
 	Unread int64 `json:"unread,omitempty"`
-	// Unseen is the number of revisions in the window of which a member has sent nothing.
+	// Unseen is always 0, because every way to a member shows all changes. The JSON field is promised.
 	Unseen int64 `json:"unseen,omitempty"`
 	// Began and Ended are zero if they are not known. Only an archive has times; other sources have Kubernetes' Leases.
 	Began time.Time `json:"began,omitzero"`

@@ -262,33 +262,6 @@ func TestLongHistoryIsReadInPart(t *testing.T) {
 	}
 }
 
-// slashesOnly is a member whose changes are read like those of an etcd.Etcdctl.
-type slashesOnly struct{ etcd.Keys }
-
-func (s slashesOnly) AllChanges(ctx context.Context, first, last int64, each func(etcd.Event)) error {
-	return s.Keys.AllChanges(ctx, first, last, func(event etcd.Event) {
-		if strings.HasPrefix(event.Key, "/") {
-			each(event)
-		}
-	})
-}
-
-func TestEtcdctlSeesOnlyKeysWithASlash(t *testing.T) {
-	t.Parallel()
-	s := etcdtest.StartServer(t)
-	s.Work(t, "/registry/pods/shop/", 100)
-	compact(t, s)
-	s.Work(t, "/registry/pods/shop/", 40)
-	m := memberOf(t, s)
-	want := must(Live(t.Context(), m, Options{By: ByResource}))(t)
-	s.Put(t, "other", "1")
-	m = memberOf(t, s)
-	m.Keys = slashesOnly{m.Keys}
-	if got := must(Live(t.Context(), m, Options{By: ByResource}))(t); got.Total != want.Total || got.Window.Unseen != 1 || want.Window.Unseen != 0 {
-		t.Errorf("%+v and %+v, want %+v", got.Total, got.Window, want.Total)
-	}
-}
-
 func TestManyFoldersShareARow(t *testing.T) {
 	needs.Time(t, "its input is large")
 	c := newCounter(Options{By: ByResource}, 1)

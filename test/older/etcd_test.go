@@ -31,7 +31,7 @@ func openEtcd(t *testing.T) (client *etcd.Client, url string) {
 func etcdctl(t *testing.T, url string) past.Live {
 	t.Helper()
 	program := controlplane.EtcdPrograms(t).Ctl
-	return past.Live{Client: etcd.Etcdctl(func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
+	return past.Live{Client: etcd.NewEtcdctl(func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
 		var stderr strings.Builder
 		cmd := exec.CommandContext(ctx, program, append([]string{"--endpoints", url}, args...)...)
 		cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = []string{}, stdin, stdout, &stderr

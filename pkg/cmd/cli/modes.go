@@ -41,7 +41,7 @@ func (m Mode) IsOn(l Line) bool { return m.On == nil || m.On(l) }
 // something, and is refused where no mode uses it.
 const harmless = TargetFlags + " " + KubectlFlags + " archive-etcd archive-name identity store-ca" + // the way to something that isn't needed
 	" copy-credentials copy-proxy no-encryption overwrite shared-folder" + // consent that isn't needed
-	" overrule overrule=no-checksum overrule=other-cluster" + // checks that aren't made
+	" overrule overrule=member-memory overrule=no-checksum overrule=other-cluster" + // checks that aren't made
 	" flush output sample scratch-dir spool-max wait" // the settings of work that isn't done
 
 func isHarmless(flag string) bool { return slices.Contains(strings.Fields(harmless), flag) }
@@ -58,6 +58,9 @@ func (s *Session) Declare(c *cobra.Command, always string, modes ...Mode) {
 	for i, m := range s.modes[c] {
 		if slices.Contains(m.Flags(), "trusted-writer") && hasCheck(c.Flags(), rerun.Unprotected) {
 			s.modes[c][i].Uses += " overrule=unprotected"
+		}
+		if slices.Contains(m.Flags(), "etcd-user") && hasCheck(c.Flags(), rerun.MemberMemory) {
+			s.modes[c][i].Uses += " overrule=member-memory"
 		}
 	}
 }

@@ -36,6 +36,8 @@ type Target struct {
 	allMembers   bool
 	AskOthers    bool // as in connect.Options; it has no flag
 	ReadSettings bool // the same
+	ReadsKeys    bool // the same
+	NoBudget     bool // --overrule member-memory
 	OnNode       bool
 	NodeRoot     string
 	files        connect.Files
@@ -84,6 +86,12 @@ func (t *Target) AddFlags(flags *pflag.FlagSet) {
 		}
 	})
 	flags.AddFlagSet(own)
+}
+
+// AddKeyReading declares that the command reads many keys or the history, and adds the flag that lifts the limits for that.
+func (t *Target) AddKeyReading(flags *pflag.FlagSet) {
+	t.ReadsKeys = true
+	AddCheck(flags, &t.NoBudget, rerun.MemberMemory, "large answers may get a member killed")
 }
 
 // AddSomeFlags is AddFlags for a command that needs only the flags in a list. The others keep their defaults.
@@ -267,7 +275,7 @@ func (t *Target) Secrets() []string {
 // ConnectOptions turns the flags into what package connect takes.
 func (t *Target) ConnectOptions() (o connect.Options, err error) {
 	o = connect.Options{
-		Endpoints: t.URLs, AllMembers: t.allMembers, AskOthers: t.AskOthers, ReadSettings: t.ReadSettings,
+		Endpoints: t.URLs, AllMembers: t.allMembers, AskOthers: t.AskOthers, ReadSettings: t.ReadSettings, ReadsKeys: t.ReadsKeys, NoBudget: t.NoBudget,
 		Name: t.Name, Namespace: *t.Kube.Namespace, All: t.all,
 		Files: t.certificateFiles(), Secret: t.certSecret,
 		RelayImage: t.relayImage, HelperImage: t.HelperImage, Program: t.NodeProgram(t.Program), Builds: t.Builds(),

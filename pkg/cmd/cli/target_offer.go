@@ -57,7 +57,14 @@ func (t *Target) offer(ctx context.Context, access connect.Access) (bool, error)
 	if first.HostNetwork {
 		return t.offerPodless(ctx, access)
 	}
-	s := t.accessScreen(fmt.Sprintf("etcd %q needs a client certificate", access.Cluster))
+	need := "needs a client certificate"
+	if access.Optional {
+		need = "is large"
+	}
+	s := t.accessScreen(fmt.Sprintf("etcd %q %s", access.Cluster, need))
+	if access.Optional {
+		s.Fact("why", "without a client certificate, it can be read only slowly, and a long history not at all")
+	}
 	if access.Transport == connect.Relay {
 		t.viewRelays(s, "in "+first.Namespace+", on "+nodesOf(access.Places), access.Image)
 		viewNodeKey(s, first, "it stays on the nodes")

@@ -79,6 +79,7 @@ func NewTopCommand(s *cli.Session) *cobra.Command {
 	o.AddReader(flags)
 	o.AddScratch(flags)
 	o.AddFlags(flags)
+	o.AddKeyReading(flags)
 	declareTop(s, c)
 	return c
 }

@@ -27,7 +27,7 @@ const pageTimeout = time.Minute
 
 // live reports on the running etcd.
 func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
-	c, err := o.ConnectToRead(ctx, "") // without a client certificate: while the database is full, no pod can be started to get one
+	c, err := o.ConnectToRead(ctx, "") // it needs no certificate: while the database is full, no pod can be started to get one
 	if err != nil {
 		return result{}, err
 	}
@@ -43,18 +43,11 @@ func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 	if err != nil {
 		return result{}, fmt.Errorf("%w: %w", cli.ErrLive, err)
 	}
-	switch {
-	case c.Transport != connect.Exec || !top.WorthSnapshot(status):
-	case top.IsFull(status): // the helper's pod can't be created
-		o.Warn(warning.Note(warning.Cost, "without a client certificate, this can take many minutes"))
-	default:
-		o.Warn(warning.Note(warning.Cost, "without a client certificate, this can take many minutes; --helper is faster"))
-	}
 	quota := o.quotaOf(ctx, m, status)
 	o.Stepf("reading %s", m.Name)
 	report, err := o.read(ctx, c, m, top.Member{
 		Keys: m.Keys(), Status: status, Quota: quota, RaiseQuota: raiseQuota(c, status, quota), Timeout: max(o.Timeout, pageTimeout),
-		Progress: func(bytes int64) { o.Transferred(bytes, 0) },
+		NoBudget: o.NoBudget, Progress: func(bytes int64) { o.Transferred(bytes, 0) },
 	}, rows)
 	o.EndStep()
 	switch {

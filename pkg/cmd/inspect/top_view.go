@@ -20,9 +20,6 @@ import (
 var throughSnapshot = command.Textf("take a snapshot: %s; then read that: %s",
 	command.New(command.Cluster, "backup", "-f", "snapshot.db"), command.New(command.Nothing, "top", "snapshot.db"))
 
-// compactions is how many revisions without a slash in their keys are normal: Kubernetes writes compact_rev_key.
-const compactions = 3
-
 // fewestRows are shown even if they don't fit.
 const fewestRows = 3
 
@@ -117,10 +114,7 @@ func viewUncounted(s *render.Screen, w top.Window, flags command.Flags) {
 		cli.ViewNote(s, warning.Note(warning.Scope, "to spare etcd, the table has only the newest %s of %s",
 			s.Number(w.To-w.From), s.Count(w.To-w.From+w.Unread, "change")))
 	}
-	if w.Unseen > compactions {
-		cli.ViewNote(s, warning.Note(warning.Scope, "without a client certificate, %s of keys that don't begin with / are not counted", s.Count(w.Unseen, "change")))
-	}
-	if s.Wide && (w.Unread > 0 || w.Unseen > compactions) {
+	if s.Wide && w.Unread > 0 {
 		s.Note("to count all, "+throughSnapshot.With(flags).String(), render.Dim)
 	}
 }

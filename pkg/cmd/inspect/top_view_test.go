@@ -56,7 +56,7 @@ func TestViewOfPartialHistory(t *testing.T) {
 		Findings: []top.Finding{{Summary: "older history takes about 1 GiB, 52% of the database",
 			Remedy: command.Textf("%s", (&top.Report{Window: top.Window{To: 900_000}}).Compact())}},
 		Database: &top.Database{Size: 2 << 30, Quota: 2 << 30, Live: 900 << 20, History: 30 << 20, Other: 1100 << 20, Free: 18 << 20},
-		Window:   top.Window{From: 880_000, To: 900_000, Unread: 400_000, Unseen: 12},
+		Window:   top.Window{From: 880_000, To: 900_000, Unread: 400_000},
 		By:       top.ByResource, Total: count,
 		Rows: []top.Row{{Group: top.Group{Resource: "clusterephemeralreports.reports.kyverno.io"}, Count: count}},
 	}})

@@ -44,24 +44,24 @@ func (o *objectOptions) env(ctx context.Context, cluster *connect.Cluster) (unde
 	if cluster == nil {
 		return env, nil
 	}
-	live, err := readerOf(ctx, &o.Target, cluster)
+	member, err := readerOf(ctx, &o.Target, cluster)
 	if err != nil {
 		return undelete.Env{}, err
 	}
-	live = o.spare(live, true)
+	live := o.spare(member, true)
 	o.AddEtcd(&o.spec, cluster, live)
 	env.Etcd, env.Spec, env.Access, env.OtherEtcds = live, o.spec, accessTo(cluster), inOtherEtcds(cluster)
 	env.Clients.Servers = func() (undelete.Servers, error) { return o.servers(cluster.Kubernetes) }
 	return env, nil
 }
 
-// spare lets what is too much for a member be read from a snapshot, unless etcdctl would have to send that. The caller closes
-// o.spared. If shown is false, the screen belongs to another program meanwhile.
-func (o *objectOptions) spare(member undelete.Etcd, shown bool) undelete.Etcd {
-	live, _ := member.(past.Live)
-	client, direct := live.Client.(*etcd.Client)
+// spare lets what is too much for a member be read from a snapshot, or else refused. The caller closes o.spared. If shown is
+// false, the screen belongs to another program meanwhile.
+func (o *objectOptions) spare(member past.Live, shown bool) *source.Spared {
+	client, direct := member.Client.(*etcd.Client)
 	if !direct {
-		return member
+		o.spared = o.spec.SpareWithoutSnapshot(member.Client)
+		return o.spared
 	}
 	spec, download := o.spec, backup.Download{Client: client, Silence: max(o.Timeout, time.Minute)}
 	if shown {

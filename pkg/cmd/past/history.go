@@ -59,6 +59,7 @@ func NewHistoryCommand(s *cli.Session) *cobra.Command {
 			if o.last, err = o.EarlierFlag("--until", o.until, o.now()); err != nil {
 				return err
 			}
+			o.ReadsKeys = !o.spec.NamesBackup()
 			return o.withTarget(c.Context(), o.run)
 		},
 	}

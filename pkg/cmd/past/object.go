@@ -51,7 +51,7 @@ type objectOptions struct {
 	moment source.Moment // zero without --at
 	keys   registry.Keys // nil without --encryption-config
 	now    func() time.Time
-	spared *source.Spared // the running etcd, if it can send a snapshot
+	spared *source.Spared // the running etcd
 
 	// These are set if the API server is read, because etcd can't be opened.
 	server    *apiserver.Source
@@ -70,6 +70,7 @@ func (o *objectOptions) addSource(flags *pflag.FlagSet, file string) {
 	o.AddReader(flags)
 	o.AddScratch(flags)
 	o.AddFlags(flags)
+	o.AddKeyReading(flags)
 }
 
 // earlierFile describes --from-file for the commands that have --at.
@@ -267,7 +268,7 @@ func inOtherEtcds(c *connect.Cluster) (types []string) {
 }
 
 // readerOf returns a client for one member.
-func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (undelete.Etcd, error) {
+func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (past.Live, error) {
 	if client := cluster.Reader(ctx, t.Timeout); client != nil {
 		return past.Live{Client: client}, nil
 	}
@@ -297,5 +298,5 @@ func readerOf(ctx context.Context, t *cli.Target, cluster *connect.Cluster) (und
 		err = command.WithHint(err, "nothing was changed. If the members are only slow, allow more time: %s; or read a backup instead: %s",
 			rerun.Set("--timeout", rerun.Duration), rerun.Set("--from-file", rerun.File))
 	}
-	return nil, err
+	return past.Live{}, err
 }

@@ -22,7 +22,7 @@ func TestFailedReadOfAMemberThatAnswers(t *testing.T) {
 	target.Timeout = time.Minute
 	cluster := &connect.Cluster{Members: []*connect.Member{{
 		Source:  etcd.Source{Name: "node0", Reader: etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)},
-		Etcdctl: func(context.Context, io.Reader, io.Writer, ...string) error { return errors.New("out of memory") },
+		Etcdctl: etcd.NewEtcdctl(func(context.Context, io.Reader, io.Writer, ...string) error { return errors.New("out of memory") }),
 	}}}
 	if _, err := readerOf(t.Context(), &target, cluster); !errors.Is(err, cli.ErrNoVoter) || !strings.Contains(err.Error(), "out of memory") {
 		t.Errorf("got %v", err)

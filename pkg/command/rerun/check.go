@@ -16,6 +16,7 @@ const (
 	Unprotected   Check = "unprotected"
 	ArchiveKeys   Check = "archive-keys"
 	Owner         Check = "owner"
+	MemberMemory  Check = "member-memory"
 )
 
 const overrule = "--overrule"

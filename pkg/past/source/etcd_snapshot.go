@@ -38,7 +38,6 @@ type Spared struct {
 	mu     sync.Mutex
 	newest *memberCopy // nil until there is a snapshot
 	failed error       // why none can be taken
-	noted  bool        // the user knows that
 }
 
 // memberCopy is a snapshot of a member.
@@ -70,6 +69,13 @@ func (c *memberCopy) release(ctx context.Context) error {
 // Spare returns a member as a source. The caller closes it.
 func (s Spec) Spare(d backup.Download) *Spared {
 	return &Spared{Live: past.Live{Client: d.Client}, spec: s, download: d}
+}
+
+var errNoCertificate = errors.New("a snapshot needs a client certificate")
+
+// SpareWithoutSnapshot is [Spec.Spare] for a member that is read through etcdctl. It refuses a history that is too large.
+func (s Spec) SpareWithoutSnapshot(member etcd.Keys) *Spared {
+	return &Spared{Live: past.Live{Client: member}, spec: s, failed: errNoCertificate}
 }
 
 // Close deletes the snapshot. s may be nil.
@@ -154,30 +160,47 @@ func (s *Spared) copyForChanges(ctx context.Context, key string, from, to int64)
 	if s.newest.has(from) {
 		return s.newest.use(), nil
 	}
-	risk := s.download.Client.CheckWatch(ctx, key, from)
+	if s.failed != nil {
+		return nil, s.refuseWatch(s.Client.MeasureWatch(ctx, key, from))
+	}
+	risk := s.Client.CheckWatch(ctx, key, from)
 	if risk == nil && !s.isLong(ctx, key, to-from) {
 		return nil, nil
 	}
-	err := s.take(ctx)
-	switch forbidden := errors.Is(err, etcd.ErrPermission) || errors.Is(err, rpctypes.ErrPermissionDenied); {
+	switch err := s.take(ctx); {
 	case err == nil && s.newest.has(from):
 		return s.newest.use(), nil
 	case err == nil: // it is compacted, as the watch will say
 		return nil, nil
 	case ctx.Err() != nil:
 		return nil, err
-	case risk == nil || forbidden: // only the role root gets a snapshot
-		if !s.noted {
-			s.spec.warn(warning.Note(warning.Detour, "etcd's history is watched, which takes the member's time and memory, because a snapshot has failed: %s",
-				etcd.Shorten(err)))
-		}
-		s.noted = true
-		return nil, nil
-	case errors.Is(risk, etcd.ErrLargeHistory):
-		return nil, command.WithHint(fmt.Errorf("%w, and a snapshot has failed: %w", risk, err),
-			"if there is no room for it, choose another folder: %s", rerun.Set("--scratch-dir", rerun.Dir))
+	case risk != nil:
+		return nil, s.refuseWatch(s.Client.MeasureWatch(ctx, key, from))
 	}
-	return nil, fmt.Errorf("read etcd's history: %w", risk)
+	s.spec.warn(warning.Note(warning.Detour, "etcd's history is watched, which takes the member's time, because a snapshot has failed: %s", etcd.Shorten(s.failed)))
+	return nil, nil
+}
+
+// refuseWatch adds the next steps to the risk of a watch, if there is one, after a snapshot has failed.
+func (s *Spared) refuseWatch(risk error) error {
+	anyway := command.Textf("or, if the member can spare several times the size of its database in memory: %s", rerun.Overrule(rerun.MemberMemory))
+	switch {
+	case risk == nil:
+		return nil
+	case isForbidden(s.failed) && (isForbidden(risk) || errors.Is(risk, etcd.ErrLargeHistory)):
+		return command.WithHints(fmt.Errorf("%w, and this user of etcd gets no snapshot", etcd.ErrLargeHistory),
+			command.Textf("use one with the role root: %s", rerun.Set("--etcd-user", rerun.User)), anyway)
+	case !errors.Is(risk, etcd.ErrLargeHistory):
+		return fmt.Errorf("read etcd's history: %w", risk)
+	case errors.Is(s.failed, errNoCertificate):
+		return command.WithHints(fmt.Errorf("%w, and %w", risk, s.failed), command.Textf("use a node's certificate: %s", rerun.Add("--helper")), anyway)
+	}
+	return command.WithHints(fmt.Errorf("%w, and a snapshot has failed: %w", risk, s.failed),
+		command.Textf("if there is no room for it, choose another folder: %s", rerun.Set("--scratch-dir", rerun.Dir)), anyway)
+}
+
+func isForbidden(err error) bool {
+	return errors.Is(err, etcd.ErrPermission) || errors.Is(err, rpctypes.ErrPermissionDenied)
 }
 
 // isLong reports whether a snapshot is less work than a watch. The changes of a single key seldom fill more than one answer.

@@ -57,9 +57,17 @@ func (s *Spared) beginRange(ctx context.Context, span past.Span, revision int64,
 	return past.Span{}, nil
 }
 
+// snapshotKeys is [etcd.Client.SnapshotKeys], for a member that may have no client.
+func (s *Spared) snapshotKeys(ctx context.Context, keysOnly bool) int64 {
+	if s.download.Client == nil {
+		return math.MaxInt64
+	}
+	return s.download.Client.SnapshotKeys(ctx, keysOnly)
+}
+
 // count returns the number of keys in a span, or 0 if it doesn't matter or can't be read.
 func (s *Spared) count(ctx context.Context, span past.Span, revision int64) int64 {
-	if s.download.Client.SnapshotKeys(ctx, span.KeysOnly) == math.MaxInt64 {
+	if s.snapshotKeys(ctx, span.KeysOnly) == math.MaxInt64 {
 		return 0
 	}
 	batch, err := s.Client.Get(ctx, etcd.Range{From: span.From, End: span.End, Revision: revision, Limit: 1, KeysOnly: true, Serializable: true})
@@ -140,7 +148,7 @@ func (s *Spared) floor() int64 {
 func (s *Spared) copyForKeys(ctx context.Context, revision, keys int64, keysOnly bool) *memberCopy {
 	worth := int64(math.MaxInt64)
 	if keys > 0 {
-		worth = s.download.Client.SnapshotKeys(ctx, keysOnly)
+		worth = s.snapshotKeys(ctx, keysOnly)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

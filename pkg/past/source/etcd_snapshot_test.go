@@ -193,3 +193,25 @@ func TestALargeHistoryIsNotWatchedWithoutASnapshot(t *testing.T) {
 		t.Errorf("%d keys were read in pages: %v", keys, err)
 	}
 }
+
+func TestWithoutACertificateOnlyASmallHistoryIsWatched(t *testing.T) {
+	t.Parallel()
+	s, client := largeHistory(t)
+	spared, head := Spec{}.SpareWithoutSnapshot(client), s.Revision(t)
+	if got := changesOf(t, spared, "/a/", head-2, head); len(got) != 1 {
+		t.Errorf("%d changes in the newest revisions, want 1", len(got))
+	}
+	if got := rangeOf(t, spared, past.Span{From: "/a/", End: "/a/01"}, head); len(got) != 99 {
+		t.Errorf("%d keys, want 99", len(got))
+	}
+	var last error
+	for _, last = range spared.Changes(t.Context(), "/b/", head-40, head) {
+	}
+	if !errors.Is(last, etcd.ErrLargeHistory) || !errors.Is(last, errNoCertificate) {
+		t.Errorf("got %v, want ErrLargeHistory for lack of a certificate", last)
+	}
+	client.LiftBudget()
+	if got := changesOf(t, spared, "/b/", head-40, head); len(got) != etcd.Budget>>20+8 {
+		t.Errorf("%d changes without a budget", len(got))
+	}
+}

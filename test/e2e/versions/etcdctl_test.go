@@ -29,7 +29,7 @@ func TestPastThroughEtcdctl(t *testing.T) {
 	server := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	client := server.Clients()[0]
 	raw := client.Raw()
-	ctl := past.Live{Client: etcd.Etcdctl(func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
+	ctl := past.Live{Client: etcd.NewEtcdctl(func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
 		c := exec.CommandContext(ctx, filepath.Join(dir, "etcdctl"), append([]string{"--endpoints", server.Members[0].ClientURL}, args...)...)
 		c.Stdin, c.Stdout = stdin, stdout
 		return c.Run()
