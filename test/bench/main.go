@@ -36,7 +36,7 @@ func main() {
 	days := flag.Int("days", 14, "history: length of the archive")
 	hours := flag.Int("hours", 48, "copy: length of the archive")
 	topSize := flag.Int("top-mib", 2048, "top: size of the database, MiB")
-	earlier := flag.String("earlier", "", "agent, busy, churn, top: another build to compare with; agent builds one by default")
+	earlier := flag.String("earlier", "", "agent, busy, churn, follow, top: another build to compare with; agent builds one by default")
 	data := flag.String("data", "", "busy, churn, top: an existing folder that keeps the generated data for the next run")
 	sizes := flag.String("sizes", "10000,100000", "width: the two numbers of objects; there are as many changes")
 	rows := flag.String("rows", "", `width, beside: only the rows whose "COMMAND, SOURCE" matches this regular expression`)
@@ -54,7 +54,7 @@ func main() {
 		{"million", func() error { return benchMillion(ctx, *plugin, *rounds) }},
 		{"width", func() error { return benchWidth(ctx, *plugin, *sizes, *rows, *delay) }},
 		{"beside", func() error { return benchBeside(ctx, *plugin, *rows, *rounds) }},
-		{"follow", func() error { return benchFollow(ctx, *plugin, *size, *rounds) }},
+		{"follow", func() error { return benchFollow(ctx, *plugin, *earlier, *size, *rounds) }},
 		{"busy", func() error { return benchBusy(ctx, churn) }},
 		{"churn", func() error { return benchChurn(ctx, churn) }},
 		{"restore", func() error { return benchRestore(ctx, *plugin, *restoreSize, *rounds) }},
