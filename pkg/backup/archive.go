@@ -30,7 +30,7 @@ type ArchiveOptions struct {
 	// Flush is how long after its commit a change is in the archive, provided that the store needs at most a
 	// sixth of that time for an upload; 0 means 10 s.
 	Flush time.Duration
-	// ScratchDir is for temporary files: a copy of a base while it is read back, encrypted with a
+	// ScratchDir is for temporary files: copies of a base and of its witnesses' snapshots, encrypted with a
 	// key that exists only in memory, and changes that wait for the store, encrypted like the
 	// archive. SpoolMax limits the size of the latter; 0 means 1 GiB. If the archive is encrypted,
 	// they stay for the next writer with this folder.

@@ -25,6 +25,9 @@ type attempt struct {
 	confirmed bool  // another member has the same hash
 	unknown   error // why no other's hash could be compared
 	doubt     error // unknown, unless that is normal
+
+	witnesses []candidate // whose snapshots must confirm this one, in place of their hashes
+	again     bool        // they have not, so the member gets another attempt
 }
 
 // stream copies the member's snapshot to the writer that to returns, and verifies its checksum. The
@@ -33,12 +36,14 @@ type attempt struct {
 func (a *attempt) stream(ctx context.Context, to func(context.Context) io.Writer) (*Report, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	doubts := a.doubts(ctx)
-	meter := &meter{attempt: a, w: &throttled{ctx, to(ctx), limiter(a.options.Rate)}, began: time.Now()}
+	paced := &throttled{ctx, to(ctx), limiter(a.pace())}
+	meter := &meter{attempt: a, w: &throttled{ctx, paced, limiter(a.options.Rate)}, began: time.Now()}
 	meter.received.Store(meter.began.UnixNano())
 	for _, w := range doubts {
 		meter.report(Event{Note: warning.AdvisoryLine(warning.Relayed, "%s", w)})
 	}
 	guard := a.newGuard(ctx, meter)
+	guard.pace = paced.limiter
 	if guard.note != "" {
 		meter.report(Event{Note: guard.note})
 	}

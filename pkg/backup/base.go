@@ -1,10 +1,12 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
@@ -40,6 +42,7 @@ type base struct {
 func (b *base) take(ctx context.Context) (*BaseNotice, error) {
 	options := b.options.Snapshot
 	options.Path, options.Rate = "", b.options.Rate
+	options.witnessed, options.scratchDir = options.background && !b.needsWitness, cmp.Or(b.options.ScratchDir, os.TempDir())
 	options.OnEvent = func(e Event) { b.options.OnNotice(Notice{Time: b.options.Now(), Progress: &e}) }
 	var notice *BaseNotice
 	report, err := run(ctx, b.options.Sources, options, func(ctx context.Context, a *attempt) (*Report, error) {
@@ -81,12 +84,14 @@ func (b *base) tryMember(ctx context.Context, a *attempt, notice **BaseNotice) (
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errStore, err)
 	}
-	defer file.Close() //nolint:errcheck // a scratch file
+	defer a.release(ctx, file)
+	witnesses := a.hear(ctx)
+	defer witnesses.close(ctx)
 	var report *Report
 	var streamed error
 	size, sum, err := b.options.Archive.PutBase(ctx, b.timeline, mark, func(w io.Writer) error {
-		out := io.MultiWriter(toStore{w}, marked{file})
-		report, streamed = a.stream(ctx, func(context.Context) io.Writer { return out })
+		out := io.MultiWriter(witnesses, toStore{w}, marked{file})
+		report, streamed = a.stream(witnesses.ctx, func(context.Context) io.Writer { return out })
 		return streamed
 	})
 	switch {
@@ -95,9 +100,16 @@ func (b *base) tryMember(ctx context.Context, a *attempt, notice **BaseNotice) (
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", errStore, err)
 	}
-	contents, err := snapshot.ReadBase(ctx, file, file.Size(), b.compare)
+	written := a.readBack(ctx, file)
+	contents, err := snapshot.ReadBase(ctx, written, file.Size(), b.compare)
 	if err != nil {
 		return nil, fmt.Errorf("look into the base: %w", err)
+	}
+	if err := witnesses.confirm(written, file.Size(), contents.Contents); err != nil {
+		if ctx.Err() == nil {
+			b.discard(ctx, mark, "an unconfirmed base")
+		}
+		return nil, err
 	}
 	a.inspect(ctx, report, contents.File)
 	info := b.info(report, contents)
@@ -139,12 +151,16 @@ func (b *base) commit(ctx context.Context, m store.Mark, info store.Info, c *sna
 		return nil, err
 	}
 	if timeline != b.timeline {
-		if err := b.options.Archive.DiscardBase(ctx, b.timeline, m); err != nil {
-			b.options.OnNotice(Notice{Time: b.options.Now(), Warning: warning.Advisory(warning.Leftover, "a second copy of the base stays in timeline %s: %v",
-				b.timeline, err)})
-		}
+		b.discard(ctx, m, "a second copy of the base")
 	}
 	return &BaseNotice{Mark: m, Info: info, Timeline: timeline}, nil
+}
+
+// discard deletes data that was uploaded and not committed. what names it in a warning.
+func (b *base) discard(ctx context.Context, m store.Mark, what string) {
+	if err := b.options.Archive.DiscardBase(ctx, b.timeline, m); err != nil {
+		b.options.OnNotice(Notice{Time: b.options.Now(), Warning: warning.Advisory(warning.Leftover, "%s stays in timeline %s: %v", what, b.timeline, err)})
+	}
 }
 
 // toStore adds errStore to a writer's errors.

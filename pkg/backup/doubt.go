@@ -22,9 +22,18 @@ import (
 // because it may be the last copy. But it replaces and deletes nothing, and each sign of damage is a shortfall.
 
 // attempts yields an attempt for each candidate, with the error of its confirm. One whose hash could not be compared
-// comes after those that are confirmed. A candidate is compared only once its turn has come.
+// comes after those that are confirmed. A candidate is compared only once its turn has come. An attempt with witnesses
+// comes first, and is compared only after its stream.
 func attempts(ctx context.Context, candidates []candidate, sources []etcd.Source, options Options) iter.Seq2[*attempt, error] {
 	return func(yield func(*attempt, error) bool) {
+		if a := witnessed(ctx, candidates, options); a != nil {
+			if !yield(a, nil) {
+				return
+			}
+			if !a.again {
+				candidates = candidates[1:]
+			}
+		}
 		var later []*attempt
 		for _, c := range candidates {
 			a := &attempt{candidate: c, options: options}

@@ -87,6 +87,11 @@ type Options struct {
 	PollEvery time.Duration
 	// StallAfter is how long a member may send nothing before the next one is tried; 0 means 60 s.
 	StallAfter time.Duration
+
+	// These are for bases.
+	background bool   // nobody waits for it, so it is paced
+	witnessed  bool   // other members' snapshots may confirm it
+	scratchDir string // for those
 }
 
 // Event reports the progress of a snapshot.
@@ -215,8 +220,13 @@ func run(ctx context.Context, sources []etcd.Source, options Options, try func(c
 			failures = append(failures, Failure{candidate.Name, err})
 			continue
 		}
-		tries++
 		report, err := try(ctx, a)
+		if errors.Is(err, errUnwitnessed) && ctx.Err() == nil {
+			options.OnEvent(Event{Source: candidate.Name, Note: err.Error() + ", so the members compare their hashes"})
+			a.again, left = true, left+1
+			continue
+		}
+		tries++
 		if err == nil {
 			report.Tries = tries
 			for _, f := range failures {

@@ -61,6 +61,7 @@ func TakeBase(ctx context.Context, options ArchiveOptions) (*BaseNotice, error) 
 // Errors are ErrSpoolFull, ErrBaseNeeded, store.ErrOtherCluster, ErrEventsWithheld, and any error
 // before the first change.
 func Follow(ctx context.Context, options ArchiveOptions) error {
+	options.Snapshot.background = true
 	s := newSession(options)
 	for first := true; ; first = false {
 		if err := s.locateAgain(ctx, first); err != nil {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -26,7 +28,8 @@ type guard struct {
 	quota   int64
 	limit   int64 // 0 means none
 	note    string
-	warned  bool // already warned that the size is unknown
+	warned  bool          // already warned that the size is unknown
+	pace    *rate.Limiter // of the stream; it may be nil
 }
 
 func (a *attempt) newGuard(ctx context.Context, meter *meter) *guard {
@@ -65,9 +68,13 @@ func (g *guard) watch(ctx context.Context) error {
 			return fmt.Errorf("%w: no data for %s", ErrStalled, quiet.Round(time.Second))
 		}
 		if g.limit == 0 {
+			g.hurry()
 			continue
 		}
 		size, err := poller.size(ctx)
+		if err != nil || size-g.begin > (g.limit-g.begin)/10 {
+			g.hurry()
+		}
 		if err != nil {
 			g.warnUnwatched(ctx, err)
 			continue
@@ -77,6 +84,14 @@ func (g *guard) watch(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// hurry ends the pace, which must not be the reason that a database gets near its limit. It also ends if the size is not watched,
+// or the member doesn't answer: one that defragments serves nobody until its snapshots are closed.
+func (g *guard) hurry() {
+	if g.pace != nil {
+		g.pace.SetLimit(rate.Inf)
+	}
 }
 
 // warnUnwatched warns, once, that the quota isn't watched. The snapshot continues.

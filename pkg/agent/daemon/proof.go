@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -83,7 +84,7 @@ func run(ctx context.Context, o proofOptions, p *agent.Proof) error {
 		return err
 	}
 	defer file.Close() //nolint:errcheck // a scratch file
-	over := snapshot.NewOverlay(slowFile{newPace(ctx, o.Rate), file}, file.Size(), o.ScratchDir)
+	over := snapshot.NewOverlay(backup.Throttle(ctx, file, int64(o.Rate)), file.Size(), o.ScratchDir)
 	defer over.Close() //nolint:errcheck // a scratch file
 	if err := replay(ctx, o, chain, over, revision); err != nil {
 		return err

@@ -28,15 +28,3 @@ func (s slowStream) Read(p []byte) (int, error) {
 	}
 	return n, err
 }
-
-type slowFile struct {
-	wait pace
-	r    io.ReaderAt
-}
-
-func (s slowFile) ReadAt(p []byte, offset int64) (int, error) {
-	if err := s.wait(len(p)); err != nil {
-		return 0, err
-	}
-	return s.r.ReadAt(p, offset)
-}
