@@ -30,12 +30,14 @@ type ArchiveOptions struct {
 	// Flush is how long after its commit a change is in the archive, provided that the store needs at most a
 	// sixth of that time for an upload; 0 means 10 s.
 	Flush time.Duration
-	// ScratchDir is for temporary files: a copy of a base while it is read back, encrypted with a
-	// key that exists only in memory, and changes that wait for the store, encrypted like the
+	// ScratchDir is for temporary files: a copy of a base while it is read back, and a snapshot with missed
+	// changes, encrypted with a key that exists only in memory; and changes that wait for the store, encrypted like the
 	// archive. SpoolMax limits the size of the latter; 0 means 1 GiB. If the archive is encrypted,
 	// they stay for the next writer with this folder.
 	ScratchDir string
 	SpoolMax   int64
+	// Growth is tracked by a caller that waits for its turn to write. If it is nil, Follow tracks its own.
+	Growth *Growth
 	// MemoryDir is where the writer keeps a copy of the archive's inventory, which outlasts a wipe of the store; "" for none.
 	MemoryDir string
 	// WaitWhenFull makes Follow stop capturing at SpoolMax, upload what waits once the store is back, and go on with a

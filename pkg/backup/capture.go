@@ -24,7 +24,10 @@ import (
 // its events must be the same as before. This finds a restored cluster, another history or a hole.
 // clientv3's own watch resumes one revision later (client/v3 watch.go), where this can't be seen.
 //
-// Memory is bounded by one response (see delivery), its decoded pieces in flight, and the largest revision.
+// No watch asks a member for more than the etcd.Budget: missed changes that may be larger come from a snapshot (see
+// follower.connect), and a running watch is read at once (see inbox), or ended (see feed.awaitLag).
+//
+// Our own memory is bounded by the inbox, one response (see delivery), and the largest revision.
 
 var (
 	// ErrFork means that the cluster's history differs from what was captured: it was restored, or
@@ -32,8 +35,8 @@ var (
 	ErrFork = errors.New("the cluster's history differs from the captured one")
 	// ErrCompacted means that the next changes were compacted before they were captured.
 	ErrCompacted = errors.New("the next changes are compacted already")
-	// ErrFarBehind means that a watch from so far back would harm the server (etcd issue 22264).
-	ErrFarBehind = errors.New("the next changes are too far back to be watched")
+	// ErrFarBehind means that a watch from so far back could harm the server (etcd issue 22264), and that no snapshot could be read.
+	ErrFarBehind = errors.New("the next changes are too many to be watched")
 	// ErrEventsWithheld means that etcd sends no events for some revisions, because the user's role
 	// doesn't allow reading every key.
 	ErrEventsWithheld = hint.New("etcd hides some keys from this user",
@@ -68,9 +71,11 @@ type CaptureOptions struct {
 	Timeout time.Duration
 	// Hashes asks the members for their hash after each compaction.
 	Hashes bool
-	// Scratch returns the folder for a snapshot, from which changes are read that are too large to be watched. If it is nil,
-	// they are watched all the same.
+	// Scratch returns the folder for a snapshot, from which changes are read that are too large to be watched, and for changes
+	// that wait to be taken. If it is nil, the former are ErrFarBehind.
 	Scratch func() (string, error)
+	// Growth is tracked by the caller. If it is nil, the capture tracks its own.
+	Growth *Growth
 	// OnEvent receives what happens; it may be nil, and must not block.
 	OnEvent func(CaptureEvent)
 	Now     func() time.Time // nil: time.Now
@@ -84,6 +89,8 @@ type CaptureEvent struct {
 	Lost      error
 	// Head is etcd's revision when the watch began.
 	Head segment.Revision
+	// Missed is set with Connected if the changes of so many revisions are read from a snapshot.
+	Missed int64
 	// Attested is a hash on which Agree of Voters members agree.
 	Attested segment.Hash
 	Agree    int

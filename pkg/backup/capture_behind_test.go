@@ -24,6 +24,7 @@ type gated struct {
 	gates   map[segment.Revision]chan struct{}
 	at      segment.Revision // the last revision at which it was blocked
 	ended   chan error
+	line    *etcdtest.Line // of startBehind
 }
 
 func startGated(t *testing.T, sources []etcd.Source, at Point, o CaptureOptions, hold ...segment.Revision) *gated {
@@ -129,11 +130,11 @@ func slowWatchers(t *testing.T) float64 {
 	return 0
 }
 
-// fallBehind writes until etcd holds back a watch that is not being read. It returns the last
+// fallBehind writes until etcd holds back a watch that gets nothing through. It returns the last
 // revision written, which is held back.
 func fallBehind(t *testing.T, c *clientv3.Client) segment.Revision {
 	t.Helper()
-	large := strings.Repeat("x", 200<<10)
+	large := strings.Repeat("x", 50<<10)
 	for range 2000 {
 		r, err := c.Put(t.Context(), "large", large)
 		if err != nil {
@@ -159,6 +160,14 @@ func wantWholeOrRefused(t *testing.T, c segment.Change, err error) {
 	}
 }
 
+// overLine returns the first member as a source, behind a line that can be disturbed.
+func overLine(cluster *etcdtest.Cluster) (*etcdtest.Line, []etcd.Source) {
+	member := cluster.Members[0]
+	line, endpoint := etcdtest.NewLine(member.Addr()), member.Endpoint()
+	endpoint.Dial = line.Dial
+	return line, []etcd.Source{{Name: member.Name, Client: cluster.OpenWith(endpoint, cluster.ClientOptions())}}
+}
+
 // startBehind follows an etcd that holds its watch back at the revision before the one that twice
 // writes.
 func startBehind(t *testing.T) (g *gated, c *clientv3.Client, first, last, here segment.Revision) {
@@ -168,9 +177,13 @@ func startBehind(t *testing.T) (g *gated, c *clientv3.Client, first, last, here 
 	etcdtest.Put(t, client.Raw(), "large", "v")
 	at := headOf(t, client)
 	first = at.Revision + 1
-	g = startGated(t, sourcesOf(cluster), at, CaptureOptions{}, first)
+	line, sources := overLine(cluster)
+	g = startGated(t, sources, at, CaptureOptions{Timeout: time.Minute}, first)
+	g.line = line
 	etcdtest.Put(t, client.Raw(), "k", "v")
 	g.held(t, first)
+	line.Hold()
+	t.Cleanup(line.Release)
 	last = fallBehind(t, client.Raw())
 	here = twice(t, client.Raw())
 	if here != last+1 {
@@ -183,6 +196,7 @@ func startBehind(t *testing.T) (g *gated, c *clientv3.Client, first, last, here 
 func TestHeldBackToACompactedHead(t *testing.T) {
 	g, c, first, _, here := startBehind(t)
 	compactAt(t, c, here)
+	g.line.Release()
 	g.letGo(first)
 	change, err := g.change(t, here)
 	wantWholeOrRefused(t, change, err)
@@ -194,6 +208,7 @@ func TestCompactionMovesOn(t *testing.T) {
 	g.hold(last)
 	etcdtest.Put(t, c, "k", "v")
 	compactAt(t, c, here)
+	g.line.Release()
 	g.letGo(first)
 	g.held(t, last)
 	waitFor(t, func() bool { return slowWatchers(t) == 0 })

@@ -77,7 +77,7 @@ func ways(t *testing.T, sources []etcd.Source, at Point, last segment.Revision) 
 		if !first || e.Connected == "" {
 			t.Errorf("a change of the way is reported: %+v", e)
 		}
-	}}.withDefaults()
+	}, Growth: &Growth{}}.withDefaults()
 	f := &follower{CaptureOptions: options, at: at, notes: newNotes(options)}
 	f.take = func(r segment.Record) error {
 		used = slices.Compact(append(used, f.way))

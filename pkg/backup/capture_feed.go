@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"sync"
 	"time"
 
 	"github.com/coreos/go-semver/semver"
@@ -17,6 +19,7 @@ import (
 	"google.golang.org/grpc/encoding/proto"
 	grpcstatus "google.golang.org/grpc/status"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
@@ -24,18 +27,19 @@ import (
 // feed is one watch through one member.
 type feed struct {
 	source etcd.Source
-	cancel context.CancelFunc
-	stream grpc.BidiStreamingClient[pb.WatchRequest, pb.WatchResponse]
 	head   segment.Revision // etcd's latest revision when the watch started
 	// keepsDeletes means that a compaction keeps the deletes of the revision at which it happens.
 	keepsDeletes bool
-}
+	// live means that the watch started at the member's latest revision, and that a snapshot has what came before.
+	live bool
+	// floor is set while that snapshot is read: the revision at which it was compacted, and at least 1.
+	floor segment.Revision
 
-// captureAnswer is a response of the watch, or the error that ended it.
-type captureAnswer struct {
-	response *pb.WatchResponse
-	at       time.Time
-	err      error
+	stream  grpc.BidiStreamingClient[pb.WatchRequest, pb.WatchResponse]
+	inbox   *inbox
+	intake  intake
+	cancel  context.CancelFunc
+	running sync.WaitGroup
 }
 
 // readHead returns the latest revision and the cluster ID from a linearizable read through one
@@ -75,29 +79,20 @@ func checkMember(ctx context.Context, sources []etcd.Source, i int, timeout time
 	return cmp.Or(agreement.Err(), err)
 }
 
-// open starts a watch at a point. It returns an error if the history doesn't continue there, or if
-// the watch would harm the server.
-func open(ctx context.Context, source etcd.Source, at Point, way delivery, timeout time.Duration) (*feed, error) {
-	one, cancelOne := context.WithTimeout(ctx, timeout)
-	defer cancelOne()
-	head, cluster, err := readHead(one, source.Client)
-	if err != nil {
-		return nil, err
-	}
+// headAfter returns etcd's latest revision, or an error if the history can't continue at a point.
+func headAfter(ctx context.Context, source etcd.Source, at Point, timeout time.Duration) (segment.Revision, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	head, cluster, err := readHead(ctx, source.Client)
 	switch {
+	case err != nil:
+		return 0, err
 	case at.Cluster != 0 && cluster != at.Cluster:
-		return nil, fmt.Errorf("%w: its cluster id is %s, and was %s", ErrFork, cluster, at.Cluster)
+		return 0, fmt.Errorf("%w: its cluster id is %s, and was %s", ErrFork, cluster, at.Cluster)
 	case head < at.Revision:
-		return nil, fmt.Errorf("%w: it is at revision %d, and had been at %d", ErrFork, head, at.Revision)
-	case head-at.Revision > MaxBehind:
-		return nil, fmt.Errorf("%w: from revision %d to %d", ErrFarBehind, at.Revision, head)
+		return 0, fmt.Errorf("%w: it is at revision %d, and had been at %d", ErrFork, head, at.Revision)
 	}
-	f, err := watch(ctx, source, at, way, head)
-	if err != nil {
-		return nil, err
-	}
-	f.keepsDeletes = keepsDeletes(one, source.Client)
-	return f, nil
+	return head, nil
 }
 
 // keepsDeletes reports whether the server is etcd 3.5.16 or later (pull request 18474). A server
@@ -111,24 +106,33 @@ func keepsDeletes(ctx context.Context, client *etcd.Client) bool {
 	return err == nil && !version.LessThan(semver.Version{Major: 3, Minor: 5, Patch: 16})
 }
 
-func watch(ctx context.Context, source etcd.Source, at Point, way delivery, head segment.Revision) (*feed, error) {
-	ctx, cancel := context.WithCancel(clientv3.WithRequireLeader(ctx))
+// watch starts the watch at a revision, or with 0 after the member's latest. It is read until close.
+func (f *feed) watch(ctx context.Context, start segment.Revision, way delivery, o CaptureOptions) (err error) {
+	ctx, f.cancel = context.WithCancel(ctx)
 	raw := grpc.ForceCodecV2(rawCodec{encoding.GetCodecV2(proto.Name)})
-	stream, err := pb.NewWatchClient(source.Client.Raw().ActiveConnection()).Watch(ctx, raw, grpc.MaxCallRecvMsgSize(way.limit()))
+	f.stream, err = pb.NewWatchClient(f.source.Client.Raw().ActiveConnection()).Watch(clientv3.WithRequireLeader(ctx), raw, grpc.MaxCallRecvMsgSize(way.limit()))
 	if err != nil {
-		cancel()
-		return nil, err
+		f.cancel()
+		return err
 	}
-	f := &feed{source: source, cancel: cancel, stream: stream, head: head}
-	// Start at the last captured revision even if there is nothing to compare: etcd may have been compacted at that
-	// revision, but it shows the next one in full.
-	start := max(int64(at.Revision), 1)
-	request := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: start, Fragment: way.fragments}
-	if err := stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: request}}); err != nil {
-		cancel()
-		return nil, fmt.Errorf("begin a watch: %w", err)
+	request := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: int64(start), Fragment: way.fragments}
+	if err := f.stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: request}}); err != nil {
+		f.cancel()
+		return fmt.Errorf("begin a watch: %w", err)
 	}
-	return f, nil
+	f.inbox, f.intake.due = newInbox(o.Scratch), make(chan struct{}, 1)
+	for _, work := range []func() error{
+		func() error { return f.receive(o.Now) },
+		func() error { return f.askForProgress(ctx, o) },
+		func() error { return f.awaitLag(ctx, o.Timeout) },
+		func() error { return awaitStop(ctx, time.Now) },
+	} {
+		f.running.Go(func() {
+			f.inbox.end(work())
+			f.cancel()
+		})
+	}
+	return nil
 }
 
 // compacted reports whether the member was compacted at a revision or after it. A member compacted
@@ -138,6 +142,9 @@ func watch(ctx context.Context, source etcd.Source, at Point, way delivery, head
 func (f *feed) compacted(ctx context.Context, revision segment.Revision, timeout time.Duration) (bool, error) {
 	if revision <= 1 {
 		return false, nil
+	}
+	if f.floor != 0 {
+		return revision <= f.floor, nil
 	}
 	ok, _, err := readable(ctx, f.source.Client, revision-1, timeout)
 	return err == nil && !ok, err
@@ -158,37 +165,39 @@ func readable(ctx context.Context, client *etcd.Client, revision segment.Revisio
 	return true, segment.Revision(response.Header.Revision), nil
 }
 
-// receive passes on the responses of the stream. The last answer is the error that ended it.
-func (f *feed) receive(ctx context.Context, to chan<- captureAnswer, now func() time.Time) {
-	send := func(a captureAnswer) bool {
-		select {
-		case to <- a:
-			return a.err == nil
-		case <-ctx.Done():
-			return false
-		}
-	}
+// receive puts the responses of the stream into the inbox.
+func (f *feed) receive(now func() time.Time) error {
 	for {
 		var message []byte
 		if err := f.stream.RecvMsg(&message); err != nil {
 			if grpcstatus.Code(err) == codes.ResourceExhausted {
-				err = fmt.Errorf("%w: %w", errTooLarge, err)
+				return fmt.Errorf("%w: %w", errTooLarge, err)
 			}
-			send(captureAnswer{err: err})
-			return
+			return err
 		}
-		at := now()
-		for response, err := range pieces(message) {
-			if !send(captureAnswer{response, at, err}) {
-				return
-			}
+		f.intake.add(message)
+		if err := f.inbox.put(letter{at: now(), message: message}); err != nil {
+			return err
 		}
 	}
 }
 
-// requestProgress asks etcd for a progress notification.
-func (f *feed) requestProgress() error {
-	return f.stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}})
+// askForProgress regularly asks etcd for a progress notification, and notes that in the inbox.
+func (f *feed) askForProgress(ctx context.Context, o CaptureOptions) error {
+	request := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}}
+	for deadline.Sleep(ctx, o.Every) == nil {
+		if err := f.inbox.put(letter{at: o.Now(), asked: true}); err != nil {
+			return err
+		}
+		if err := f.stream.Send(request); err != nil && !errors.Is(err, io.EOF) { // after io.EOF, receive gets the reason
+			return fmt.Errorf("ask for a progress: %w", err)
+		}
+	}
+	return ctx.Err()
 }
 
-func (f *feed) close() { f.cancel() }
+func (f *feed) close() {
+	f.cancel()
+	f.running.Wait()
+	f.inbox.close()
+}

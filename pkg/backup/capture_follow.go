@@ -16,8 +16,6 @@ import (
 )
 
 const (
-	// inFlight limits the responses waiting to be taken; etcd holds back the rest.
-	inFlight = 8
 	// maxWithheld is how many times in a row a watch may end with missing revisions before ErrEventsWithheld is
 	// returned. Older servers may send a progress notification before its events (fixed in etcd 3.5.7).
 	maxWithheld = 3
@@ -31,6 +29,10 @@ const (
 // *CompactedError), ErrFarBehind or ErrEventsWithheld.
 func Capture(ctx context.Context, at Point, options CaptureOptions, take func(segment.Record) error) error {
 	options = options.withDefaults()
+	if options.Growth == nil {
+		options.Growth = &Growth{}
+		defer options.Growth.Track(ctx, func() []etcd.Source { return options.Sources }, options.Every)()
+	}
 	f := &follower{CaptureOptions: options, at: at, take: take, notes: newNotes(options)}
 	if at.Time.IsZero() {
 		at.Time = longAgo
@@ -53,7 +55,8 @@ type follower struct {
 	doubt  bool             // whether events of that revision may be missing
 	next   int              // index in Sources of the next member to try
 
-	catchUps int // snapshots that were read since the last watch
+	compared bool // whether this watch has shown the last captured change, or need not
+	failed   int  // snapshots in a row
 
 	way       delivery
 	switching bool // the next watch only changes the way, which is no news
@@ -79,9 +82,6 @@ func (f *follower) run(ctx context.Context) error {
 			return taken.error
 		case final(err):
 			return err
-		case errors.Is(err, errReplayed):
-			f.next--
-			continue
 		case f.switchWay(ctx, err):
 			continue
 		}
@@ -101,6 +101,7 @@ func (f *follower) switchWay(ctx context.Context, end error) bool {
 	switch {
 	case errors.Is(end, errCaughtUp):
 		f.way = delivery{}
+	case errors.Is(end, errFellBehind):
 	case errors.Is(end, errTooLarge) && !f.way.fragments:
 		f.large = f.at.Revision
 		f.way = f.way.larger(ctx, f.Sources[(f.next-1)%len(f.Sources)].Client, f.at.Revision, f.Timeout)
@@ -129,66 +130,45 @@ func (f *follower) followOne(ctx context.Context) error {
 	if f.isOutvoted(ctx, i) {
 		return fmt.Errorf("%s: %w", source.Name, etcd.ErrOutvoted)
 	}
-	if err := f.catchUpIfLarge(ctx, source); err != nil {
-		return fmt.Errorf("%s: %w", source.Name, err)
+	feed, err := f.connect(ctx, source)
+	if err == nil {
+		defer feed.close()
+		err = f.listen(ctx, feed)
 	}
-	began := f.Now()
-	feed, err := open(ctx, source, f.at, f.way, f.Timeout)
-	if err != nil {
-		return fmt.Errorf("%s: %w", source.Name, err)
-	}
-	defer feed.close()
-	f.group.open, f.catchUps = segment.Change{}, 0
-	if feed.head == f.at.Revision {
-		f.group.clock.see(feed.head, f.group.clock.tick(began)) // nothing newer existed at that time
-	}
-	group, ctx := errgroup.WithContext(ctx)
-	answers := make(chan captureAnswer, inFlight)
-	group.Go(func() error { feed.receive(ctx, answers, f.Now); return nil })
-	group.Go(func() error {
-		defer feed.close() // ends receive
-		return f.listen(ctx, feed, answers)
-	})
-	if err := group.Wait(); err != nil {
-		return fmt.Errorf("%s: %w", source.Name, err)
-	}
-	return nil
+	return fmt.Errorf("%s: %w", source.Name, err)
 }
 
-// listen handles the answers, and regularly asks etcd whether anything is missing.
-func (f *follower) listen(ctx context.Context, feed *feed, answers <-chan captureAnswer) error {
-	ticker := time.NewTicker(f.Every)
-	defer ticker.Stop()
-	compared := f.at.Change.IsZero()
-	f.group.clock.asked = nil
-	heard := time.Now()
+// listen handles the letters of a watch until it fails.
+func (f *follower) listen(ctx context.Context, feed *feed) error {
+	var unanswered time.Duration // counted in requests for progress, so that a slow take doesn't make etcd seem silent
 	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-ticker.C:
-			if silent := time.Since(heard); silent > 3*f.Every+f.Timeout && !f.mayBeSending(ctx, feed, silent) {
-				return fmt.Errorf("%w since %s", errSilent, silent.Round(time.Second))
+		l, err := feed.inbox.next(ctx)
+		if err != nil {
+			return fmt.Errorf("watch: %w", err)
+		}
+		if l.asked {
+			f.group.clock.ask(l.at)
+			unanswered += f.Every
+			if unanswered > 3*f.Every+f.Timeout && !f.mayBeSending(ctx, feed, unanswered) {
+				return fmt.Errorf("%w since %s", errSilent, unanswered.Round(time.Second))
 			}
-			f.group.clock.ask(f.Now())
-			if err := feed.requestProgress(); err != nil {
-				return fmt.Errorf("ask for a progress: %w", err)
+			continue
+		}
+		unanswered = 0
+		for response, err := range pieces(l.message) {
+			if err != nil {
+				return fmt.Errorf("watch: %w", err)
 			}
-		case a := <-answers:
-			if a.err != nil {
-				return fmt.Errorf("watch: %w", a.err)
-			}
-			if err := f.answer(ctx, feed, a, &compared); err != nil {
+			if err := f.answer(ctx, feed, response, l.at); err != nil {
 				return err
 			}
-			heard = time.Now() // after handling the answer: a slow take doesn't mean that etcd is silent
 		}
 	}
 }
 
 // mayBeSending reports whether a silent member may be at work on a large response. A new watch would begin that work anew.
 func (f *follower) mayBeSending(ctx context.Context, feed *feed, silent time.Duration) bool {
-	if f.way.isUsual() && !f.patient || silent > longestSilence {
+	if usual := f.way.isUsual() && !feed.live; usual && !f.patient || silent > longestSilence {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
@@ -197,28 +177,27 @@ func (f *follower) mayBeSending(ctx context.Context, feed *feed, silent time.Dur
 	return err == nil
 }
 
-func (f *follower) answer(ctx context.Context, feed *feed, a captureAnswer, compared *bool) error {
-	r := a.response
+func (f *follower) answer(ctx context.Context, feed *feed, r *pb.WatchResponse, at time.Time) error {
 	switch {
 	case r.Canceled && r.CompactRevision != 0:
 		return &compactedError{segment.Revision(r.CompactRevision)}
 	case r.Canceled:
 		return fmt.Errorf("etcd ended the watch: %s", r.CancelReason)
 	case r.Created:
-		if !f.switching {
-			f.OnEvent(CaptureEvent{Connected: feed.source.Name, Head: feed.head})
-		}
+		f.announce(feed)
 		return nil
 	}
 	progress := len(r.Events) == 0 && !r.Fragment
 	f.begin(feed, r)
-	err := f.group.take(r, a.at, func(c segment.Change) error {
+	err := f.group.take(r, at, func(c segment.Change) error {
 		switch {
-		case !*compared:
-			*compared = true
+		case !f.compared:
+			f.compared = true
 			return f.compare(ctx, feed, c)
 		case c.Revision == f.at.Revision && f.at.Change.IsZero():
 			return nil // the watch starts one revision early; this one is already captured
+		case c.Revision <= f.at.Revision && feed.live:
+			return nil // the snapshot had it too
 		}
 		if c.Revision == f.begins && f.doubt {
 			if err := f.refuseCompacted(ctx, feed, c.Revision); err != nil {
@@ -230,7 +209,17 @@ func (f *follower) answer(ctx context.Context, feed *feed, a captureAnswer, comp
 	if err != nil || !progress {
 		return err
 	}
-	return f.progress(ctx, feed, segment.Revision(r.Header.GetRevision()), *compared)
+	return f.progress(ctx, feed, segment.Revision(r.Header.GetRevision()))
+}
+
+// announce reports a new watch, unless it only replaces the last one.
+func (f *follower) announce(feed *feed) {
+	switch {
+	case feed.live:
+		f.OnEvent(CaptureEvent{Connected: feed.source.Name, Head: feed.head, Missed: int64(feed.head - f.at.Revision)})
+	case !f.switching:
+		f.OnEvent(CaptureEvent{Connected: feed.source.Name, Head: feed.head})
+	}
 }
 
 // begin notes the first revision of a response, and whether etcd may have sent only a part of its
@@ -317,18 +306,20 @@ func (f *follower) change(ctx context.Context, feed *feed, c segment.Change) err
 }
 
 // progress handles a notification that etcd has sent everything up to head.
-func (f *follower) progress(ctx context.Context, feed *feed, head segment.Revision, compared bool) error {
+func (f *follower) progress(ctx context.Context, feed *feed, head segment.Revision) error {
 	f.group.clock.answered(head)
 	switch {
-	case !compared: // the first change has not come yet, or was compacted
+	case !f.compared: // the first change has not come yet, or was compacted
 		return f.refuseCompacted(ctx, feed, f.at.Revision)
 	case head > f.at.Revision:
 		return f.missing(head)
 	case head < f.at.Revision:
 		return nil // the notification is older than the last change
 	}
-	if err := f.pass(f.notes.now(ctx, feed.source)); err != nil {
-		return err
+	if waited := f.Now().Sub(f.group.clock.now); waited <= jitter { // the notes are about the present
+		if err := f.pass(f.notes.now(ctx, feed.source)); err != nil {
+			return err
+		}
 	}
 	if err := f.pass([]segment.Record{segment.Progress{Revision: head, Time: f.group.clock.now}}); err != nil {
 		return err

@@ -73,8 +73,10 @@ func (s *session) mayContinue(p *tip, tips []*tip, copies map[store.TimelineID]b
 
 // continues returns nil if etcd has the history that ends at a point. Errors are those of Capture.
 func (s *session) continues(ctx context.Context, at Point) error {
-	ctx, cancel := context.WithTimeout(ctx, putTimeout)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	limit := time.AfterFunc(putTimeout, func() { cancel(context.DeadlineExceeded) })
+	defer limit.Stop()
 	head, _, err := Head(ctx, s.options.Sources, deadline.Scale(ctx, callTimeout))
 	if err != nil {
 		return err
@@ -82,9 +84,18 @@ func (s *session) continues(ctx context.Context, at Point) error {
 	if s.raised(at, head) {
 		return ErrFork
 	}
-	options := CaptureOptions{Sources: s.options.Sources, Every: 200 * time.Millisecond, Timeout: deadline.Scale(ctx, callTimeout)}
+	paused := false
+	options := s.captureOptions(ctx, 200*time.Millisecond, func(e CaptureEvent) {
+		switch {
+		case e.Missed > 0:
+			paused = limit.Stop() // a snapshot has its own limit, for silence
+		case paused:
+			paused = false
+			limit.Reset(putTimeout)
+		}
+	})
 	if err := Capture(ctx, at, options, func(segment.Record) error { return io.EOF }); !errors.Is(err, io.EOF) {
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	return nil
 }

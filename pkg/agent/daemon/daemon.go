@@ -30,7 +30,7 @@ import (
 // Options configure an agent.
 type Options struct {
 	Pod, Node, Version string
-	// Backup is what the agent does while it writes. Sources and BaseNow are ignored. For the proof, the archive needs
+	// Backup is what the agent does while it writes. Sources, BaseNow and Growth are ignored. For the proof, the archive needs
 	// the keys from WithOwnKey.
 	Backup backup.ArchiveOptions
 	// Location is the archive's bucket, without secrets.
@@ -74,6 +74,7 @@ const (
 	storeLimit  = 5   // for a request about a note
 	uploadEvery = 3   // a standby tries to upload what a writer has left on its node; less than patience
 	listEvery   = 150 // it checks its place in the notes
+	sizesEvery  = 3   // the members' sizes are noted
 	learnEvery  = 15  // the member list is read again
 	stuckAfter  = 30  // a writer that fails for so long leaves the work to another agent
 	hangsAfter  = 90  // a loop that stands still for so long fails the liveness probe
@@ -112,6 +113,7 @@ type Agent struct {
 // New returns an agent that doesn't run yet.
 func New(o Options) *Agent {
 	o.Tick, o.Timeout = cmp.Or(o.Tick, 2*time.Second), cmp.Or(o.Timeout, DefaultTimeout)
+	o.Backup.Growth = &backup.Growth{}
 	return &Agent{
 		options:  o,
 		members:  members{seeds: o.Endpoints, open: o.Open, timeout: max(o.Tick, o.Timeout), clients: map[string]*etcd.Client{}},
@@ -149,6 +151,9 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	}
 	stopCalling := a.startCalling(ctx)
 	defer stopCalling()
+	// A standby notes the sizes too. They show that the changes it has missed before a takeover can be watched.
+	stopTracking := a.options.Backup.Growth.Track(ctx, a.reachedSources, a.ticks(sizesEvery))
+	defer stopTracking()
 	ticker := time.NewTicker(a.options.Tick)
 	defer ticker.Stop()
 	for {
@@ -161,6 +166,13 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 		case <-ticker.C:
 		}
 	}
+}
+
+// reachedSources returns the members of the last look that has worked.
+func (a *Agent) reachedSources() []etcd.Source {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.reached.sources
 }
 
 // step looks at etcd and the store once, and acts on it.

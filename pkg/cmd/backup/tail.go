@@ -249,6 +249,9 @@ func (o *tailOptions) live(ctx context.Context, c *connect.Cluster, sources []et
 			if e.Lost != nil {
 				o.Noticef("connection lost (%v); trying another member", e.Lost)
 			}
+			if e.Missed > 0 {
+				o.Detailf("reading %d revisions from a snapshot of %s, to spare its memory", e.Missed, e.Connected)
+			}
 		},
 	}, r.pass(o.print))
 	if errors.Is(err, errShown) {
