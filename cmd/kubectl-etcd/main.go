@@ -11,6 +11,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
 func main() {
@@ -21,6 +22,7 @@ func main() {
 // the process.
 func run() int {
 	surviveBrokenPipes()
+	defer tunnel.EndLoginPrograms()
 	ctx, release := untilHangUp(context.Background())
 	defer release()
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)

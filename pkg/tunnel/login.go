@@ -27,6 +27,9 @@ func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { retur
 // loginOf returns what adds the credentials of a plugin or provider to requests, or nil. client-go keeps them for the
 // whole process.
 func loginOf(config *rest.Config) transport.WrapperFunc {
+	if config.ExecProvider != nil {
+		hasLoginProgram.Store(true)
+	}
 	bare := rest.CopyConfig(config)
 	bare.WrapTransport = nil
 	c, err := bare.TransportConfig()
