@@ -61,9 +61,19 @@ func (s *session) enterAt(ctx context.Context, at *tip) error {
 	t, was := at.timeline, segment.ID(at.point.Cluster)
 	restored := was != 0 && was != s.identity.Cluster
 	s.guest = restored || s.isYoungFork(t) || store.Copies(at.all)[t.ID]
-	if o := s.options.Settings; s.guest && (len(o.DropKeys)+len(o.DropRules) > 0 || o.AdmitKeys) {
-		s.warn(warning.Advisory(warning.Postponed, "the archive keeps its keys and rules, because this cluster is a restored copy, or was restored "+
+	if s.guest && s.asksForChange(ctx) {
+		s.warn(warning.Shortfall("the archive keeps its keys and rules, because this cluster is a restored copy, or was restored " +
 			"in the last hour; then keep these flags for a full backup after that hour"))
 	}
 	return s.enter(ctx)
+}
+
+// asksForChange reports whether the writer's flags drop or admit something that the record may still have otherwise.
+func (s *session) asksForChange(ctx context.Context) bool {
+	o := s.options.Settings
+	if len(o.DropKeys)+len(o.DropRules) == 0 || o.AdmitKeys {
+		return o.AdmitKeys
+	}
+	p, err := s.options.Archive.Policy(ctx)
+	return err != nil || !p.HasDropped(o)
 }

@@ -218,6 +218,14 @@ func (p Policy) withKeys(own []KeyID, s Settings) Policy {
 	return p
 }
 
+// HasDropped reports whether the record already is without the keys and rules that a writer drops.
+func (p Policy) HasDropped(s Settings) bool {
+	rules := p.Rules.Add(p.SourceRules)
+	keepsOld := slices.Contains(s.DropRules, KeepAll) && !p.KeepUntil.IsZero()
+	sameRules := rules.replace(s.DropRules, s.Rules) == rules && !keepsOld
+	return sameRules && len(except(s.DropKeys, p.Dropped)) == 0
+}
+
 // RulesAfter returns the record as a writer's rules would leave it, and writes nothing.
 func (a *Archive) RulesAfter(ctx context.Context, p Policy, s Settings, now time.Time) (Policy, error) {
 	unrecorded, firstRules := !p.Exists() || p.doubtful, p.Rules.IsZero() && !s.Rules.IsZero()

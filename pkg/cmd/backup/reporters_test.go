@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -177,4 +178,19 @@ func TestCopyJudgesTheCopy(t *testing.T) {
 	for range 2 {
 		j.run("copy @/archive @/copy", cli.ExitDamaged, "lost")
 	}
+}
+
+func TestARuleThatARestoredClusterCannotDropIsAShortfall(t *testing.T) {
+	j := newJob(t)
+	restored := etcdtest.StartServer(t)
+	for _, server := range []*etcdtest.Server{j.server, restored} {
+		server.Put(t, "/registry/namespaces/kube-system", `{"kind":"Namespace","apiVersion":"v1","metadata":{"name":"kube-system","uid":"one"}}`)
+	}
+	const flags = "--no-encryption --keep-daily 2"
+	j.backUp(flags+" --keep-monthly 12", 0)
+	j.backUp(flags, 0) // the restored etcd is then behind it
+	j.line = strings.Replace(j.line, j.server.Etcd.Clients[0].Addr().String(), restored.Etcd.Clients[0].Addr().String(), 1)
+	j.server = restored
+	j.backUp(flags+" --drop-rule keep-monthly", cli.ExitError, "keeps its keys and rules")
+	j.backUp(flags+" --keep-monthly 12 --drop-rule keep-monthly", 0) // the archive's rule has that value already
 }
