@@ -34,9 +34,8 @@ func (c *Copy) settings() Settings {
 func (c *Copy) recordPolicy(ctx context.Context) error {
 	return c.to.changePolicy(ctx, func(p Policy) (_ Policy, err error) {
 		if p.signed && !c.to.Signs() { // a writer goes on in the copy, and only it can change more than this
-			p = c.withSourceRules(p)
-			p.Rules, p.SourceRules = p.Rules.Add(c.settings().Rules).Add(p.SourceRules), Rules{}
-			return p, nil
+			p.Rules = p.Rules.Add(c.settings().Rules)
+			return c.withSourceRules(p).adoptSource(), nil
 		}
 		if !p.Exists() {
 			p.Cluster = c.cluster
@@ -50,12 +49,15 @@ func (c *Copy) recordPolicy(ctx context.Context) error {
 	})
 }
 
-// withSourceRules returns the copy's record with what has kept the source's backups, unless this run has rules of its own. A writer may
-// go on in the copy, or the run may bring back what its archive has lost.
+// withSourceRules returns the copy's record with what has kept the source's backups. A writer may go on in the copy, or the run may
+// bring back what its archive has lost. That doesn't hold back a run with rules of its own.
 func (c *Copy) withSourceRules(p Policy) Policy {
+	from := c.sourcePolicy.adoptSource()
+	p.SourceRules = p.SourceRules.Add(from.Rules)
 	if c.options.Keep.IsZero() {
-		from := c.sourcePolicy
-		p.SourceRules, p.KeepUntil = p.SourceRules.Add(from.Rules).Add(from.SourceRules), later(p.KeepUntil, from.KeepUntil)
+		p.KeepUntil = later(p.KeepUntil, from.KeepUntil)
+	} else {
+		p.SourceKeepUntil = later(p.SourceKeepUntil, from.KeepUntil)
 	}
 	return p
 }

@@ -37,7 +37,9 @@ type Policy struct {
 	// KeepUntil is the time of the last backup from before the rules were recorded. No writer deletes that or an earlier one: they
 	// may have had other rules, and other keys than the backups that would replace them.
 	KeepUntil time.Time `json:"keepUntil,omitzero"`
-	Renewed   time.Time `json:"renewed,omitzero"`
+	// SourceKeepUntil is to KeepUntil what SourceRules are to Rules.
+	SourceKeepUntil time.Time `json:"sourceKeepUntil,omitzero"`
+	Renewed         time.Time `json:"renewed,omitzero"`
 
 	editions []int64
 	signed   bool // by one of the keys that the archive was opened with
@@ -50,6 +52,13 @@ func (p Policy) IsZero() bool { return !p.Exists() }
 
 // Exists reports whether the archive has a record.
 func (p Policy) Exists() bool { return p.Version > 0 }
+
+// adoptSource returns the record with what has kept its sources' backups as its own.
+func (p Policy) adoptSource() Policy {
+	p.Rules, p.KeepUntil = p.Rules.Add(p.SourceRules), later(p.KeepUntil, p.SourceKeepUntil)
+	p.SourceRules, p.SourceKeepUntil = Rules{}, time.Time{}
+	return p
+}
 
 func (a *Archive) policyRecord() record { return record{a, recordsFolder, "policy"} }
 
@@ -124,7 +133,7 @@ func combineEditions(editions []policyEdition, trusted []ed25519.PublicKey) (p P
 			e.signed, e.Rules = p.signed || own, Rules{}.Add(e.Rules) // that leaves out negative values
 			p = e.Policy
 		default:
-			p.Rules, p.KeepUntil = p.Rules.Add(e.Rules).Add(e.SourceRules), later(p.KeepUntil, e.KeepUntil)
+			p.Rules, p.KeepUntil = p.Rules.Add(e.Rules).Add(e.SourceRules), later(p.KeepUntil, e.adoptSource().KeepUntil)
 			p.doubtful, p.damaged = p.isCold(), false
 		}
 	}

@@ -75,8 +75,8 @@ func (a *Archive) retention(p Policy, own Rules, timelines []Timeline) (_ Keep, 
 
 // Decided returns the record after a person has chosen rules for pruning. They also count for the backups from before the record.
 func (p Policy) Decided(s Settings) Policy {
-	p.Rules = p.Rules.Add(p.SourceRules).Add(s.Rules).replace(s.DropRules, s.Rules)
-	p.SourceRules, p.KeepUntil = Rules{}, time.Time{}
+	p = p.adoptSource()
+	p.Rules, p.KeepUntil = p.Rules.Add(s.Rules).replace(s.DropRules, s.Rules), time.Time{}
 	p.doubtful, p.damaged = p.isCold(), false
 	return p
 }
@@ -100,7 +100,7 @@ func (a *Archive) RecordRules(ctx context.Context, s Settings) (recorded bool, e
 		p = p.orNew(timelines[len(timelines)-1])
 		next := p.Decided(s)
 		if sizeOnly { // it says nothing about which backups a writer should keep
-			next.Rules.All, next.KeepUntil = p.Rules.Add(p.SourceRules).All && !slices.Contains(s.DropRules, KeepAll), p.KeepUntil
+			next.Rules.All, next.KeepUntil = p.Rules.Add(p.SourceRules).All && !slices.Contains(s.DropRules, KeepAll), p.adoptSource().KeepUntil
 		}
 		if p.signed && !a.Signs() {
 			p.Rules = p.Rules.Add(next.Rules)

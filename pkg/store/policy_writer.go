@@ -142,7 +142,8 @@ func (a *Archive) Enter(ctx context.Context, cluster Identity, s Settings, now t
 		}
 		p, err = a.RulesAfter(ctx, p, s, now)
 		if !p.Rules.IsZero() { // until then, the copy keeps everything
-			p.Rules, p.SourceRules = p.Rules.Add(p.SourceRules).replace(s.DropRules, s.Rules), Rules{}
+			p = p.adoptSource()
+			p.Rules = p.Rules.replace(s.DropRules, s.Rules)
 		}
 		return p, err
 	})
@@ -220,9 +221,9 @@ func (p Policy) withKeys(own []KeyID, s Settings) Policy {
 
 // HasDropped reports whether the record already is without the keys and rules that a writer drops.
 func (p Policy) HasDropped(s Settings) bool {
-	rules := p.Rules.Add(p.SourceRules)
+	p = p.adoptSource()
 	keepsOld := slices.Contains(s.DropRules, KeepAll) && !p.KeepUntil.IsZero()
-	sameRules := rules.replace(s.DropRules, s.Rules) == rules && !keepsOld
+	sameRules := p.Rules.replace(s.DropRules, s.Rules) == p.Rules && !keepsOld
 	return sameRules && len(except(s.DropKeys, p.Dropped)) == 0
 }
 
@@ -235,7 +236,7 @@ func (a *Archive) RulesAfter(ctx context.Context, p Policy, s Settings, now time
 	}
 	switch {
 	case slices.Contains(s.DropRules, KeepAll):
-		p.KeepUntil = time.Time{}
+		p.KeepUntil, p.SourceKeepUntil = time.Time{}, time.Time{}
 	case unrecorded || firstRules:
 		all, _, err := a.Own().listAll(ctx)
 		if err != nil {
