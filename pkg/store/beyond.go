@@ -94,9 +94,9 @@ func (a *Archive) LostAfter(ctx context.Context, c *Contents, only bool) (Trace,
 	return trace, found, nil
 }
 
-// ranBeside reports whether a backup of an earlier timeline shows that c is a restored copy, which no one has named as the successor.
+// ranBeside reports whether a backup of an earlier timeline shows that c is a restored copy, which no one has named as the successor since.
 func (c *Contents) ranBeside(other TimelineID, taken time.Time) bool {
-	restored := c.Timeline.Reason == Fork && !c.IsNamedSuccessor()
+	restored := c.Timeline.Reason == Fork && !c.Succeeds(taken)
 	return restored && other < c.Timeline.ID && taken.Sub(c.Timeline.Opened) > handOver
 }
 
@@ -104,6 +104,18 @@ func (c *Contents) ranBeside(other TimelineID, taken time.Time) bool {
 func (c *Contents) IsCopyOf(original *Contents) bool {
 	_, last := periodOf([]*Contents{original})
 	return len(original.Bases) == 0 && c.sameCluster(original) && c.ranBeside(original.Timeline.ID, last)
+}
+
+// endOfUnusable returns the time of the last backup before a timeline that only [Contents.ranBeside] knows of.
+func (s *Survey) endOfUnusable(before TimelineID) time.Time {
+	_, end := periodOf(slices.DeleteFunc(slices.Clone(s.Timelines), func(c *Contents) bool { return len(c.Bases) > 0 || c.Timeline.ID >= before }))
+	for _, entry := range s.Lost.objects {
+		timeline, name, _ := strings.Cut(entry, "/")
+		if m, isBase := parseMark(basePattern, name); isBase && TimelineID(timeline) < before {
+			end = later(end, m.Time)
+		}
+	}
+	return end
 }
 
 // after returns the evidence of a lost state that is newer than the last of a timeline.

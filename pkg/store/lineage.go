@@ -51,17 +51,17 @@ func Copies(all []*Contents) map[TimelineID]bool {
 // the original is backed up again. copies is the result of sideBySide.
 func isSuccessor(all []*Contents, copies map[TimelineID]bool, cluster string) bool {
 	for _, c := range all {
-		if c.Timeline.Identity.Cluster == cluster && c.IsNamedSuccessor() {
-			if end := endOfOriginal(all, copies, c.Timeline.ID); !end.After(slices.MaxFunc(c.successors, time.Time.Compare)) {
-				return true
-			}
+		if named := len(c.successors) > 0 && c.Timeline.Identity.Cluster == cluster; named && c.Succeeds(endOfOriginal(all, copies, c.Timeline.ID)) {
+			return true
 		}
 	}
 	return false
 }
 
-// IsNamedSuccessor reports whether a person has ever named this timeline as the successor of its original.
-func (c *Contents) IsNamedSuccessor() bool { return len(c.successors) > 0 }
+// Succeeds reports whether a person has named this timeline as the successor of an original that had its state of a time by then.
+func (c *Contents) Succeeds(original time.Time) bool {
+	return slices.ContainsFunc(c.successors, func(named time.Time) bool { return !original.After(named) })
+}
 
 // endOfOriginal returns the time of the newest state of the etcds that came before a copy.
 func endOfOriginal(all []*Contents, copies map[TimelineID]bool, of TimelineID) (end time.Time) {

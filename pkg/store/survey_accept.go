@@ -204,7 +204,8 @@ func (s *Survey) documentOf(c *Contents) Timeline {
 
 // NameSuccessor records that the restored etcd of a timeline has taken the place of its original: see [Copies].
 func (s *Survey) NameSuccessor(ctx context.Context, timeline TimelineID) error {
-	return s.archive.putSuccessor(ctx, timeline, endOfOriginal(s.Timelines, sideBySide(s.Timelines), timeline))
+	end := endOfOriginal(s.Timelines, sideBySide(s.Timelines), timeline)
+	return s.archive.putSuccessor(ctx, timeline, later(end, s.endOfUnusable(timeline)))
 }
 
 func successorObject(end time.Time) string {

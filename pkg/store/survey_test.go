@@ -239,3 +239,45 @@ func TestACopyIsNotTheLatestStateOfALostOriginal(t *testing.T) {
 		t.Errorf("a deleted original doesn't show: %v", err)
 	}
 }
+
+func TestAVoidSuccessorIsNotTheLatestStateOfALostOriginal(t *testing.T) {
+	o := newOriginal(t, 1).addDays(1)
+	original, drill := o.line, o.line
+	drill.ID, drill.Opened, drill.Reason, drill.Parent, drill.Identity.Cluster = NewTimelineID(o.now, 2), o.now, Fork, original.ID, "2"
+	o.must(o.archive.OpenTimeline(t.Context(), drill))
+	backUp := func(lines ...Timeline) {
+		for _, o.line = range lines {
+			o.addDays(1)
+		}
+	}
+	backUp(drill, original, drill)
+	o.must(o.survey().NameSuccessor(t.Context(), drill.ID))
+	backUp(original, drill) // which makes that void
+	o.takeStock("")
+	folder := filepath.Join(o.dir, "prod/main", string(original.ID))
+	for _, info := range need(filepath.Glob(folder + "/*.info")) {
+		o.must(os.WriteFile(info, []byte("junk"), 0o600))
+	}
+	if all := o.survey().Timelines; !all[1].IsCopyOf(all[0]) {
+		t.Error("a damaged original doesn't show")
+	}
+	// Each time, a person can name it again.
+	nameAgain := func() []*Contents {
+		o.must(o.survey().NameSuccessor(t.Context(), drill.ID))
+		return o.survey().Timelines
+	}
+	before := need(filepath.Glob(filepath.Join(o.dir, "prod/main", string(drill.ID), successorPrefix+"*")))
+	if all := nameAgain(); all[1].IsCopyOf(all[0]) {
+		t.Error("it can't succeed a damaged original")
+	}
+	for _, marker := range except(need(filepath.Glob(filepath.Join(o.dir, "prod/main", string(drill.ID), successorPrefix+"*"))), before) {
+		o.remove(marker)
+	}
+	o.remove(folder)
+	if _, found, err := o.archive.LostAfter(t.Context(), o.survey().Timelines[0], false); !found || err != nil {
+		t.Errorf("a deleted original doesn't show: %v", err)
+	}
+	if _, found, err := o.archive.LostAfter(t.Context(), nameAgain()[0], false); found || err != nil {
+		t.Errorf("it can't succeed a deleted original: %v", err)
+	}
+}

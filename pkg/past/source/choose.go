@@ -58,12 +58,13 @@ func (l *lineage) newest() (*store.Contents, error) {
 		follows, ahead := i > slices.Index(l.all, end), ended(c).Sub(until)
 		why := l.aside[c]
 		placed, goesOn := why != givenUp && why != unplaced, follows && why != copied && !copies[c.Timeline.ID]
+		_, reached := c.Latest()
 		earlier := c != end && slices.Contains(l.line, c)
 		overlaps := earlier && ended(c).Sub(began(end)) > store.StillWrites && restored(c, end)
 		switch {
 		case overlaps && cmp.Or(c.Timeline.Damage, end.Timeline.Damage) != nil: // nothing shows which of them is a copy
 			rivals = append(rivals, c)
-		case overlaps && !end.IsNamedSuccessor():
+		case overlaps && !end.Succeeds(reached):
 			l.spec.warn(warning.Advisory(warning.State, "timeline %s is the newest, but the etcd before it went on until %s, or a clock was wrong; to read that one, "+
 				"add --timeline %s", end.Timeline.ID, stamp(ended(c)), c.Timeline.ID))
 		case why == "":
