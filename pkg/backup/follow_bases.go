@@ -31,12 +31,17 @@ func (s *session) base() *base {
 // settle chooses the timeline for a base. It is the current one if the history in the base goes
 // back to the last captured revision and has the same events there.
 func (s *session) settle(ctx context.Context, c *snapshot.Base) (store.TimelineID, error) {
-	was := s.tip.point
+	was, floor := s.tip.point, segment.Revision(c.Contents.CompactRevision)
+	alone := s.state == single && len(s.tip.contents.Segments) == 0
 	switch {
-	case segment.Revision(c.Contents.CompactRevision) >= was.Revision && s.state == single && len(s.tip.contents.Segments) == 0:
+	case floor >= was.Revision && alone:
 		return s.timeline, nil // without segments, nothing has to connect to the last base
-	case segment.Revision(c.Contents.CompactRevision) >= was.Revision:
-		detail := fmt.Sprintf("the base goes back to revision %d, and the archive ended at %d", c.Contents.CompactRevision, was.Revision)
+	case floor > was.Revision:
+		return s.newTimeline(ctx, store.Gap, fmt.Sprintf("the base goes back to revision %d, and the archive ended at %d", floor, was.Revision))
+	case floor == was.Revision && was.Change.IsZero():
+		return s.timeline, nil // the archive ends with a base of an etcd that was compacted at that very revision too
+	case floor == was.Revision && c.Change != was.Change:
+		detail := fmt.Sprintf("the events of revision %d, where the archive ended, can't be compared, because etcd was compacted there", floor)
 		return s.newTimeline(ctx, store.Gap, detail)
 	case was.Change.IsZero() || c.Change != was.Change:
 		return s.newTimeline(ctx, store.Fork, fmt.Sprintf("the events of revision %d are different", was.Revision))

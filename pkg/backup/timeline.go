@@ -70,6 +70,9 @@ func (s *session) locate(ctx context.Context) error {
 			return fmt.Errorf("%w: etcd is at revision %d, and the archive ends at %d", ErrBaseNeeded, head, was.Revision)
 		}
 		s.state = undecided
+		if s.reason == nil && head-was.Revision <= MaxBehind { // only the comparison is missing
+			s.point = was
+		}
 	default:
 		s.point = was
 	}

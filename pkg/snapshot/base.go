@@ -16,7 +16,8 @@ import (
 type Base struct {
 	Contents etcd.Contents
 	// LastChange and Change are the digests (without values) of the last revision and of the requested one. A digest is
-	// zero if a compaction may have removed events of the revision.
+	// zero if a compaction may have removed events of the revision. But for the revision of the compaction itself, Change is that of
+	// the events that are left: if it is the expected one, none was removed.
 	LastChange, Change segment.Digest
 	AuthRevision       uint64 // number of changes to etcd's users and roles
 	Leases             int
@@ -46,8 +47,10 @@ func readBase(ctx context.Context, r io.ReaderAt, size int64, at segment.Revisio
 		return nil, err
 	}
 	base := &Base{Contents: file.Contents, File: file}
-	if base.LastChange, err = d.change(ctx, segment.Revision(d.Revision)); err != nil {
-		return nil, err
+	if d.Revision > d.CompactRevision {
+		if base.LastChange, err = d.change(ctx, segment.Revision(d.Revision)); err != nil {
+			return nil, err
+		}
 	}
 	if base.Change, err = d.change(ctx, at); err != nil {
 		return nil, err
@@ -64,9 +67,9 @@ func readBase(ctx context.Context, r io.ReaderAt, size int64, at segment.Revisio
 	return base, err
 }
 
-// change returns a revision's digest (without values), or zero if a compaction may have removed some of its records.
+// change returns a revision's digest (without values), or zero if it is from before the last compaction.
 func (d *Database) change(ctx context.Context, revision segment.Revision) (segment.Digest, error) {
-	if int64(revision) <= max(d.CompactRevision, 0) {
+	if int64(revision) < max(d.CompactRevision, 1) {
 		return segment.Digest{}, nil
 	}
 	c := segment.Change{Revision: revision}

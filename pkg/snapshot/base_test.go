@@ -33,7 +33,7 @@ func TestReadBase(t *testing.T) {
 	if earlier := read(last - 1); earlier.Change.IsZero() || earlier.Change == base.Change {
 		t.Errorf("of revision %d: %+v", last-1, earlier)
 	}
-	for _, at := range []segment.Revision{0, 5, last + 1} { // none, compacted, in the future
+	for _, at := range []segment.Revision{0, 4, last + 1} { // none, compacted, in the future
 		if base := read(at); !base.Change.IsZero() {
 			t.Errorf("revision %d has the digest %v", at, base.Change)
 		}
