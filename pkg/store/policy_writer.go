@@ -142,7 +142,8 @@ func (a *Archive) Enter(ctx context.Context, cluster Identity, s Settings, now t
 		}
 		p, err = a.RulesAfter(ctx, p, s, now)
 		if !p.Rules.IsZero() { // until then, the copy keeps everything
-			p.Rules, p.SourceRules = p.Rules.Add(p.SourceRules).replace(s.DropRules, s.Rules), Rules{}
+			p = p.adoptSource()
+			p.Rules = p.Rules.replace(s.DropRules, s.Rules)
 		}
 		return p, err
 	})
@@ -218,6 +219,14 @@ func (p Policy) withKeys(own []KeyID, s Settings) Policy {
 	return p
 }
 
+// HasDropped reports whether the record already is without the keys and rules that a writer drops.
+func (p Policy) HasDropped(s Settings) bool {
+	p = p.adoptSource()
+	keepsOld := slices.Contains(s.DropRules, KeepAll) && !p.KeepUntil.IsZero()
+	sameRules := p.Rules.replace(s.DropRules, s.Rules) == p.Rules && !keepsOld
+	return sameRules && len(except(s.DropKeys, p.Dropped)) == 0
+}
+
 // RulesAfter returns the record as a writer's rules would leave it, and writes nothing.
 func (a *Archive) RulesAfter(ctx context.Context, p Policy, s Settings, now time.Time) (Policy, error) {
 	unrecorded, firstRules := !p.Exists() || p.doubtful, p.Rules.IsZero() && !s.Rules.IsZero()
@@ -227,7 +236,7 @@ func (a *Archive) RulesAfter(ctx context.Context, p Policy, s Settings, now time
 	}
 	switch {
 	case slices.Contains(s.DropRules, KeepAll):
-		p.KeepUntil = time.Time{}
+		p.KeepUntil, p.SourceKeepUntil = time.Time{}, time.Time{}
 	case unrecorded || firstRules:
 		all, _, err := a.Own().listAll(ctx)
 		if err != nil {
