@@ -191,6 +191,7 @@ func TestARuleThatARestoredClusterCannotDropIsAShortfall(t *testing.T) {
 	j.backUp(flags, 0) // the restored etcd is then behind it
 	j.line = strings.Replace(j.line, j.server.Etcd.Clients[0].Addr().String(), restored.Etcd.Clients[0].Addr().String(), 1)
 	j.server = restored
+	j.backUp(flags, 0, "(fork)")
 	j.backUp(flags+" --drop-rule keep-monthly", cli.ExitError, "keeps its keys and rules")
 	j.backUp(flags+" --keep-monthly 12 --drop-rule keep-monthly", 0) // the archive's rule has that value already
 }
