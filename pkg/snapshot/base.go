@@ -48,7 +48,8 @@ func readBase(ctx context.Context, r io.ReaderAt, size int64, at segment.Revisio
 	}
 	base := &Base{Contents: file.Contents, File: file}
 	if d.Revision > d.CompactRevision {
-		if base.LastChange, err = d.change(ctx, segment.Revision(d.Revision)); err != nil {
+		base.LastChange, err = d.change(ctx, segment.Revision(d.Revision))
+		if err != nil {
 			return nil, err
 		}
 	}
