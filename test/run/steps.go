@@ -25,8 +25,17 @@ func packageSteps() []step {
 			{flags: []string{"-tags=drills", "-run=^TestBackups$"}, packages: []string{"./test/drill/backups"}, cluster: true},
 			{flags: []string{"-tags=drills", "-run=^TestAccidents$"}, packages: []string{"./test/drill/accident"}, cluster: true, beside: true},
 		}},
+		{
+			name: "memory", about: "every command that only reads, against a member with a memory limit", suite: all,
+			paths: []string{
+				"pkg/etcd/", "pkg/past/", "pkg/top/", "pkg/backup/", "pkg/undelete/", "pkg/health/collect", "docs/commands.md", "test/e2e/versions/memory",
+			},
+			calls: []call{{flags: []string{"-tags=e2e", "-run=" + memoryTest}, packages: []string{"./test/e2e/versions"}, cluster: true}},
+		},
 	}
 }
+
+const memoryTest = "^TestAMemberWithAMemoryLimitSurvivesEveryReader$"
 
 // crowded is the package whose tests start dozens of processes. Beside them, the etcds of another package miss their time
 // limits.
@@ -67,7 +76,8 @@ func releaseSteps() []step {
 			only("^TestSweep(InFull|WithoutAnswers|OfEtcdctl)$", tagged("slow", "./pkg/cmd")),
 			call{flags: []string{"-tags=slow", "-short"}, packages: []string{"./test/sweep"}, cluster: true}),
 		rare("versions", "every version of etcd",
-			tagged("e2e", "./test/e2e/versions"), only("^TestEveryVersionRejects$", tagged("e2e", "./pkg/tune/rollout"))),
+			call{flags: []string{"-tags=e2e", "-skip=" + memoryTest}, packages: []string{"./test/e2e/versions"}, cluster: true},
+			only("^TestEveryVersionRejects$", tagged("e2e", "./pkg/tune/rollout"))),
 		rare("stores", "the store's contract on MinIO, SeaweedFS and Ceph, and a month in a locked bucket",
 			only("^TestContractOf(MinIO|SeaweedFS|Ceph)$", tagged("stores", "./pkg/store")),
 			only("^TestMonthInALockedBucket$", tagged("stores", "./pkg/agent/daemon"))),
