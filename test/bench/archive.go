@@ -38,6 +38,7 @@ type archiveBench struct {
 	profile string // file for a CPU profile of the restore; empty for none
 
 	endpoint string
+	etcdPID  int
 	client   *clientv3.Client
 	identity *age.X25519Identity
 	archive  string
@@ -90,14 +91,14 @@ func (b *archiveBench) startEtcd(ctx context.Context) (func(), error) {
 		return nil, err
 	}
 	client, peer := freeURL(), freeURL()
-	c := exec.CommandContext(ctx, filepath.Join(bin, "etcd"), "--name=m0", "--data-dir="+filepath.Join(b.dir, "etcd"), "--unsafe-no-fsync",
+	c := exec.CommandContext(ctx, filepath.Join(bin, "etcd"), "--name=m0", "--data-dir="+filepath.Join(b.dir, "etcd"), "--unsafe-no-fsync", "--enable-pprof",
 		"--quota-backend-bytes=8589934592", "--max-txn-ops=1000", "--log-level=error", "--initial-cluster=m0="+peer, "--initial-advertise-peer-urls="+peer, "--listen-peer-urls="+peer,
 		"--advertise-client-urls="+client, "--listen-client-urls="+client)
 	c.Stderr = os.Stderr
 	if err := c.Start(); err != nil {
 		return nil, err
 	}
-	b.endpoint = client
+	b.endpoint, b.etcdPID = client, c.Process.Pid
 	b.client, err = clientv3.New(clientv3.Config{Endpoints: []string{client}, DialTimeout: 20 * time.Second})
 	for try := 0; err == nil && try < 50; try++ {
 		if _, e := b.client.Get(ctx, "x"); e == nil {

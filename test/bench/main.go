@@ -39,10 +39,12 @@ func main() {
 	earlier := flag.String("earlier", "", "agent, busy, churn, top: another build to compare with; agent builds one by default")
 	data := flag.String("data", "", "busy, churn, top: an existing folder that keeps the generated data for the next run")
 	sizes := flag.String("sizes", "10000,100000", "width: the two numbers of objects; there are as many changes")
+	shapes := flag.String("shapes", "usual,large,busy,namespace", "width: the shapes of data, each with a table of its own")
 	rows := flag.String("rows", "", `width, beside: only the rows whose "COMMAND, SOURCE" matches this regular expression`)
 	delay := flag.Duration("delay", 20*time.Millisecond, "width: the round trip to etcd, the API server and the bucket")
 	flag.Parse()
 	churn := churnOptions{plugin: *plugin, earlier: *earlier, profile: *profile, data: *data, rounds: *rounds}
+	width := widthOptions{plugin: *plugin, sizes: *sizes, shapes: *shapes, rows: *rows, delay: *delay, rounds: *rounds}
 	parts := []struct {
 		name string
 		run  func() error
@@ -52,7 +54,7 @@ func main() {
 		{"look", func() error { return benchLook(ctx, *plugin, *rounds) }},
 		{"contexts", func() error { return benchContexts(ctx, *plugin, *rounds) }},
 		{"million", func() error { return benchMillion(ctx, *plugin, *rounds) }},
-		{"width", func() error { return benchWidth(ctx, *plugin, *sizes, *rows, *delay) }},
+		{"width", func() error { return benchWidth(ctx, width) }},
 		{"beside", func() error { return benchBeside(ctx, *plugin, *rows, *rounds) }},
 		{"follow", func() error { return benchFollow(ctx, *plugin, *size, *rounds) }},
 		{"busy", func() error { return benchBusy(ctx, churn) }},

@@ -83,6 +83,12 @@ func (l *lineBuffer) Write(p []byte) (int, error) {
 	return l.buf.Write(p)
 }
 
+func (l *lineBuffer) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.buf.String()
+}
+
 func (l *lineBuffer) wait(ctx context.Context, text string) error {
 	for until := time.Now().Add(5 * time.Minute); time.Now().Before(until) && ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 		l.mu.Lock()

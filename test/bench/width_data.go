@@ -31,7 +31,8 @@ const (
 
 	widgetDefinition = `{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition","metadata":{"name":"widgets.example.com","uid":"widgets"},` +
 		`"spec":{"group":"example.com","scope":"Namespaced","names":{"kind":"Widget","plural":"widgets"},` +
-		`"versions":[{"name":"v1","served":true,"storage":true}]},"status":{"storedVersions":["v1"]}}`
+		`"versions":[{"name":"v1","served":true,"storage":true,"schema":{"openAPIV3Schema":{"type":"object","x-kubernetes-preserve-unknown-fields":true}}}]},` +
+		`"status":{"storedVersions":["v1"]}}`
 )
 
 // story is a cluster with so many objects, and as many changes up to now. Namespaces and objects differ much in size, a few
@@ -60,7 +61,7 @@ func (o object) key() string {
 	return "/registry/" + o.resource + "/" + o.namespace + "/" + o.name
 }
 
-func newStory(size int) *story {
+func newStory(size int, kind shape) *story {
 	start := time.Now().Add(-storyLength)
 	s := &story{now: start.Add(-time.Hour), random: rand.New(rand.NewPCG(1, 2)), live: map[string]version{}}
 	s.put(object{"apiextensions.k8s.io/customresourcedefinitions", "", "widgets.example.com"})
@@ -69,15 +70,18 @@ func newStory(size int) *story {
 		s.put(object{"namespaces", "", fmt.Sprint("tenant-", i)}, object{"replicasets", fmt.Sprint("tenant-", i), "web"})
 	}
 	routes, lost := object{"configmaps", watchedNamespace, "routes"}, []object{{"replicasets", lostNamespace, "web"}}
-	for range size / 50 {
+	for range kind.lostObjects(size) {
 		lost = append(lost, s.newObject(lostNamespace))
 	}
 	for range size - len(lost) {
 		s.objects = append(s.objects, s.newObject(fmt.Sprint("tenant-", s.skewed(storyTenants))))
 	}
+	kept, large := kind.large(size)
+	lost = append(lost, large...)
 	s.put(routes, object{"namespaces", "", lostNamespace})
 	s.put(lost...)
 	s.put(s.objects...)
+	s.put(kept...)
 	s.bounds = append(s.bounds, s.revision())
 
 	steps := size / storyPeriods
@@ -88,6 +92,7 @@ func newStory(size int) *story {
 				s.now = due
 			}
 			s.work(step)
+			s.put(kind.rewritten(step)...)
 			if period == 1 && step == steps/2 {
 				s.loseNamespace(lost)
 			}
@@ -202,7 +207,8 @@ func (s *story) valueOf(o object) string {
 	case "pods":
 		owner := uid(object{namespace: o.namespace, name: "web"})
 		meta.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", UID: owner, Controller: new(true)}}
-		return stored(&corev1.Pod{ObjectMeta: meta, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Args: []string{value(2500)}}}}})
+		web := corev1.Container{Name: "web", Image: "web", Args: []string{value(2500)}}
+		return stored(&corev1.Pod{ObjectMeta: meta, Spec: corev1.PodSpec{Containers: []corev1.Container{web}}})
 	case "events":
 		return stored(&corev1.Event{ObjectMeta: meta, Message: value(300), LastTimestamp: metav1.Time{Time: s.now}})
 	case "configmaps":
@@ -210,9 +216,9 @@ func (s *story) valueOf(o object) string {
 			name, text, _ := strings.Cut(lostLabel, "=")
 			meta.Labels = map[string]string{name: text}
 		}
-		return stored(&corev1.ConfigMap{ObjectMeta: meta, Data: map[string]string{"settings": value(200)}})
+		return stored(&corev1.ConfigMap{ObjectMeta: meta, Data: map[string]string{"settings": value(o.payload(200))}})
 	case "secrets":
-		return stored(&corev1.Secret{ObjectMeta: meta, Data: map[string][]byte{"release": []byte(value(40_000))}})
+		return stored(&corev1.Secret{ObjectMeta: meta, Data: map[string][]byte{"release": []byte(value(o.payload(40_000)))}})
 	case "example.com/widgets":
 		return fmt.Sprintf(`{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":%q,"namespace":%q,"uid":%q},"spec":{"text":%q}}`,
 			o.name, o.namespace, meta.UID, value(1200))

@@ -35,7 +35,12 @@ const (
 type lab struct {
 	archiveBench
 	meter
+	shape shape
 	story *story
+
+	api         http.Handler // leads to the real API server; nil without one
+	apiProcess  serverProcess
+	etcdProcess serverProcess
 
 	// The addresses behind the meter.
 	farEtcd, bucket string
@@ -85,7 +90,7 @@ func (l *lab) writeStory(ctx context.Context, size int) error {
 	if err := l.makeDir(); err != nil {
 		return err
 	}
-	l.story = newStory(size)
+	l.story = newStory(size, l.shape)
 	path := l.file("snapshot.db")
 	if err := writeChanges(path, l.story.changes); err != nil {
 		return err
@@ -205,6 +210,13 @@ func (l *lab) startServers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	l.etcdProcess = serverProcess{pid: l.etcdPID, url: l.endpoint}
+	if err := l.startRealAPIServer(ctx); err != nil {
+		return err
+	}
+	if err := writeKubeconfig(l.file("kubeconfig-api"), l.serveUntilClosed(l.api)); err != nil {
+		return err
+	}
 	l.farEtcd = l.serveUntilClosed(etcdProxy(l.endpoint))
 	return l.startAPIServers(l.farEtcd)
 }
@@ -227,7 +239,7 @@ func (l *lab) startAPIServers(member string) error {
 	api.ForwardPorts(func(string) string { return strings.TrimPrefix(member, "http://") })
 	servers := make([]string, labContexts)
 	for i := range servers {
-		servers[i] = l.serveUntilClosed(api)
+		servers[i] = l.serveUntilClosed(l.withMachines(api))
 	}
 	return writeKubeconfig(l.file("kubeconfig"), servers...)
 }

@@ -14,6 +14,7 @@ type source string
 
 const (
 	running   source = "etcd"
+	apiServer source = "api" // without etcd
 	plainFile source = "file"
 	gzipFile  source = "gzip"
 	ageFile   source = "age"
@@ -26,6 +27,7 @@ var (
 	archives   = []source{folder, bucket}
 	backups    = []source{plainFile, gzipFile, ageFile, folder, bucket}
 	everywhere = slices.Concat(live, backups)
+	alsoAPI    = slices.Concat(everywhere, []source{apiServer})
 )
 
 // task is a command that is measured with each of its sources.
@@ -63,14 +65,14 @@ var tasks = []task{
 	{name: "prune --dry-run", sources: archives, line: "prune LOCATION --keep-last 1 --drop-rule keep-all --dry-run", shows: "plan: delete"},
 	{name: "tail", sources: archives, line: "tail FROM --since BEFORE --deletes -n " + lostNamespace, shows: lostNamespace},
 	{name: "top", sources: everywhere, line: "top ONLY-FROM", shows: "widgets"},
-	{name: "history", sources: everywhere, line: "history ETCD FROM configmap/routes -n " + watchedNamespace, shows: "settings"},
+	{name: "history", sources: alsoAPI, line: "history ETCD FROM configmap/routes -n " + watchedNamespace, shows: "settings"},
 	{name: "diff OBJECT", sources: everywhere, line: "diff ETCD FROM --at BEFORE configmap/routes -n " + watchedNamespace, shows: "settings"},
 	{name: "diff -n", sources: everywhere, line: "diff ETCD FROM --at BEFORE -n " + lostNamespace, shows: "deleted"},
 	{name: "diff", sources: everywhere, line: "diff ETCD FROM --at BEFORE", shows: "deleted"},
 	{name: "at", sources: everywhere, line: "at BEFORE ONLY-FROM -- kubectl get pods -n " + lostNamespace, shows: "READY"},
 	{name: "revert --dry-run", sources: everywhere, line: "revert ETCD FROM --at BEFORE --dry-run configmap/routes -n " + watchedNamespace, shows: "settings"},
-	{name: "undelete", sources: everywhere, line: "undelete ETCD FROM", shows: "import-"},
-	{name: "undelete NAMESPACE --dry-run", sources: everywhere, line: "undelete ETCD FROM --dry-run namespace/" + lostNamespace, shows: "1 namespace"},
+	{name: "undelete", sources: alsoAPI, line: "undelete ETCD FROM", shows: "import-"},
+	{name: "undelete NAMESPACE --dry-run", sources: alsoAPI, line: "undelete ETCD FROM --dry-run namespace/" + lostNamespace, shows: "1 namespace"},
 	{name: "undelete --since --dry-run", sources: everywhere, line: "undelete ETCD FROM --dry-run -A --since BEFORE", shows: "1 namespace"},
 	{name: "undelete -l --dry-run", sources: everywhere, line: "undelete ETCD FROM --dry-run configmaps -A -l " + lostLabel, shows: "comes back"},
 }
@@ -85,7 +87,11 @@ func (r row) String() string { return r.name + ", " + string(r.source) }
 
 // contestant returns the row's command. It may write to the folder out, and to an empty bucket.
 func (l *lab) contestant(r row, out, emptyBucket string) contestant {
-	call, words := []string{"env", "KUBECONFIG=" + l.file("kubeconfig"), l.plugin}, l.words(r.source, out, emptyBucket)
+	kubeconfig := l.file("kubeconfig")
+	if r.source == apiServer {
+		kubeconfig = l.file("kubeconfig-api") // it has no pod that leads to etcd
+	}
+	call, words := []string{"env", "KUBECONFIG=" + kubeconfig, l.plugin}, l.words(r.source, out, emptyBucket)
 	for word := range strings.FieldsSeq(r.line) {
 		if meaning, ok := words[word]; ok {
 			call = append(call, meaning...)
@@ -108,6 +114,8 @@ func (l *lab) words(s source, out, emptyBucket string) map[string][]string {
 	switch s {
 	case running:
 		from = nil
+	case apiServer:
+		etcd, from = nil, nil
 	case plainFile, gzipFile:
 		identity = nil
 	case ageFile:
