@@ -37,7 +37,7 @@ func TestAMemberWithAMemoryLimitSurvivesEveryReader(t *testing.T) {
 				bin, err := binaries.Etcd(t.Context(), t.Output(), version)
 				must(t, err)
 				l := &memoryLab{
-					program: program, path: kubectl, dir: t.TempDir(), suspended: map[reader]*reading{},
+					program: program, path: kubectl, kubeconfig: serveAPI(t), dir: t.TempDir(), suspended: map[reader]*reading{},
 					member: keptMember{binary: filepath.Join(bin, "etcd"), dir: t.TempDir(), client: freeURL(t), peer: freeURL(t)},
 				}
 				l.fill(t, s)
@@ -51,6 +51,7 @@ func TestAMemberWithAMemoryLimitSurvivesEveryReader(t *testing.T) {
 // memoryLab is a member with data of one shape.
 type memoryLab struct {
 	program, path, dir string
+	kubeconfig         string
 	member             keptMember
 	running            *runningMember
 	before, last       int64
@@ -135,7 +136,7 @@ func (l *memoryLab) control(t *testing.T, s shape) {
 
 func (l *memoryLab) words(r reader) *strings.Replacer {
 	return strings.NewReplacer("BEFORE", fmt.Sprint(l.before), "LAST", fmt.Sprint(l.last), "SMALL", filepath.Join(l.dir, "small.db"),
-		"NEW", filepath.Join(l.home(r), "new"))
+		"NEW", filepath.Join(l.home(r), "new"), "KUBECONFIG", l.kubeconfig)
 }
 
 // home is a folder that only one reader uses.

@@ -11,7 +11,7 @@ import (
 // reader is a command line that reads a running member, and changes nothing in it.
 type reader struct {
 	// BEFORE is the revision at which the member's history begins, and LAST its newest. NEW is a path that only this reader uses, and SMALL
-	// a snapshot from before the large values.
+	// a snapshot from before the large values. KUBECONFIG is for the commands that need an API server.
 	line  string
 	shows string // a regular expression for the output of a command that has done its work
 	exit  int
@@ -60,14 +60,14 @@ var readers = []reader{
 	{line: "history configmap/busy -n zoo", shows: "busy"},
 	{line: "diff --at BEFORE", shows: "deleted"},
 	{line: "diff --at BEFORE -n zoo", shows: "busy"},
-	{line: "diff --at BEFORE -n zoo configmap/busy", shows: "busy"},
+	{line: "diff --at BEFORE -n zoo configmap/busy --kubeconfig KUBECONFIG", shows: "changed"},
 	{line: "at BEFORE -- kubectl get secrets,configmaps -A", shows: "(?s)small-199.*busy"},
 	{line: "undelete", shows: "shop"},
 	{line: "undelete --dry-run namespace/shop", shows: "1 namespace"},
 	{line: "undelete --dry-run -n shop secret/small-7", shows: "small-7"},
 	{line: "undelete --dry-run -A --since BEFORE", shows: "1 namespace"},
 	{line: "undelete --dry-run -A secrets -l app=shop", shows: "secrets"},
-	{line: "revert --dry-run --at BEFORE -n zoo configmap/busy", shows: "busy"},
+	{line: "revert --dry-run --at BEFORE -n zoo configmap/busy --kubeconfig KUBECONFIG", shows: "changed"},
 }
 
 const (
