@@ -67,7 +67,7 @@ var readers = []reader{
 	{line: "undelete --dry-run -n shop secret/small-7", shows: "small-7"},
 	{line: "undelete --dry-run -A --since BEFORE", shows: "1 namespace"},
 	{line: "undelete --dry-run -A secrets -l app=shop", shows: "secrets"},
-	{line: "revert --dry-run --at BEFORE -n zoo configmap/busy --kubeconfig KUBECONFIG", shows: "changed"},
+	{line: "revert --dry-run --at BEFORE -n zoo configmap/busy --kubeconfig KUBECONFIG --overrule other-cluster", shows: "changed"},
 }
 
 const (
