@@ -128,14 +128,14 @@ func TestOneSnapshotIsEnoughOnABusyCluster(t *testing.T) {
 	}
 }
 
-// The sizes from before an interruption show that many small changes can be watched, and that large ones can't.
+// The totals from before an interruption show that many small changes can be watched, and that large ones can't. It isn't parallel,
+// because all etcds in a process share their metrics.
 func TestGrowthSparesTheSnapshot(t *testing.T) {
-	t.Parallel()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{})
 	client, sources := cluster.Clients()[0], sourcesOf(cluster)
 	putLarge(t, client, overBudget)
 	growth := &Growth{}
-	waitFor(t, func() bool { return len(growth.note(t.Context(), sources[0], time.Minute).seen) > 0 })
+	waitFor(t, func() bool { return len(growth.note(t.Context(), sources[0], time.Minute)) > 0 })
 	at := headOf(t, client)
 	for range 400 { // more than are measured
 		etcdtest.Put(t, client.Raw(), "small", "v")
@@ -158,27 +158,27 @@ func TestGrowthSparesTheSnapshot(t *testing.T) {
 	}
 }
 
-func TestSizesFit(t *testing.T) {
-	size := func(revision, inUse, file int64) etcd.Status {
-		return etcd.Status{Revision: revision, DBSizeInUse: inUse << 20, DBSize: file << 20}
+func TestTotalsFit(t *testing.T) {
+	at := func(revision, writes, mebibytes int64, started float64) total {
+		status := etcd.Status{Revision: revision, DBSizeInUse: 500 << 20} // it never changes, as if a compaction made up for the writes
+		return total{before: status, after: status, started: started, writes: writes, bytes: mebibytes << 20}
 	}
-	first := sizes{}.with(size(1000, 500, 900), 7)
+	first := at(1000, 900, 700, 1)
 	for name, test := range map[string]struct {
-		sizes sizes
-		from  segment.Revision
-		want  bool
+		totals totals
+		from   segment.Revision
+		want   bool
 	}{
-		"it has grown a little":          {first.with(size(9000, 510, 900), 7), 1001, true},
-		"by the budget":                  {first.with(size(9000, 524, 900), 7), 1001, false},
-		"a few revisions before a size":  {first.with(size(9000, 501, 900), 7), 995, true},
-		"many before it":                 {first.with(size(9000, 501, 900), 7), 980, false},
-		"compacted since":                {first.with(size(9000, 510, 900), 8), 1001, false},
-		"defragmented since":             {first.with(size(9000, 510, 510), 7), 1001, false},
-		"it has shrunk and grown again":  {first.with(size(2000, 300, 900), 7).with(size(9000, 501, 900), 7), 1001, false},
-		"the first size of a compaction": {first.with(size(2000, 500, 900), 8).with(size(9000, 501, 900), 8), 2001, false},
-		"no size":                        {sizes{}, 1001, false},
+		"a little was written":           {totals{first, at(9000, 8900, 710, 1)}, 1001, true},
+		"the budget was written":         {totals{first, at(9000, 8900, 724, 1)}, 1001, false},
+		"very many small writes":         {totals{first, at(201_000, 200_900, 701, 1)}, 1001, false},
+		"a few revisions before a total": {totals{first, at(9000, 8900, 701, 1)}, 995, true},
+		"many before it":                 {totals{first, at(9000, 8900, 701, 1)}, 980, false},
+		"restarted since":                {totals{first, at(9000, 8900, 701, 2)}, 1001, false},
+		"it has skipped revisions":       {totals{first, at(9000, 950, 701, 1)}, 1001, false},
+		"no total":                       {nil, 1001, false},
 	} {
-		if got := test.sizes.fit(test.from); got != test.want {
+		if got := test.totals.fit(test.from); got != test.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

@@ -74,7 +74,7 @@ const (
 	storeLimit  = 5   // for a request about a note
 	uploadEvery = 3   // a standby tries to upload what a writer has left on its node; less than patience
 	listEvery   = 150 // it checks its place in the notes
-	sizesEvery  = 3   // the members' sizes are noted
+	sizesEvery  = 3   // what the members have written is noted
 	learnEvery  = 15  // the member list is read again
 	stuckAfter  = 30  // a writer that fails for so long leaves the work to another agent
 	hangsAfter  = 90  // a loop that stands still for so long fails the liveness probe
