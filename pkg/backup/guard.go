@@ -71,7 +71,9 @@ func (g *guard) watch(ctx context.Context) error {
 			g.hurry()
 			continue
 		}
+		slow := time.AfterFunc(slowAnswer, g.hurry)
 		size, err := poller.size(ctx)
+		slow.Stop()
 		if err != nil || size-g.begin > (g.limit-g.begin)/10 {
 			g.hurry()
 		}
@@ -85,6 +87,9 @@ func (g *guard) watch(ctx context.Context) error {
 	}
 	return nil
 }
+
+// slowAnswer is after how long a member that doesn't name its size may be waiting for the snapshot to end.
+const slowAnswer = time.Second
 
 // hurry ends the pace, which must not be the reason that a database gets near its limit. It also ends if the size is not watched,
 // or the member doesn't answer: one that defragments serves nobody until its snapshots are closed.

@@ -61,6 +61,17 @@ func TestPaceEndsIfTheSizeIsNotKnown(t *testing.T) {
 	}
 }
 
+// A member that defragments answers nobody until its snapshots are closed.
+func TestPaceEndsSoonIfTheMemberIsSilent(t *testing.T) {
+	t.Parallel()
+	line, sources := overLine(etcdtest.Start(t, 1, etcdtest.Options{}))
+	options := Options{PollEvery: 10 * time.Millisecond, Timeout: time.Hour, StallAfter: time.Hour}
+	ctx, g := startGuard(t, &attempt{candidate: candidate{Source: sources[0]}, options: options.withDefaults()})
+	line.Hold()
+	defer line.Release()
+	awaitFullSpeed(ctx, t, g)
+}
+
 func awaitFullSpeed(ctx context.Context, t *testing.T, g *guard) {
 	t.Helper()
 	for g.pace.Limit() != rate.Inf {
