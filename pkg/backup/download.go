@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
@@ -30,9 +31,12 @@ func (d Download) Open(ctx context.Context, size int64, dir string) (*snapshot.D
 		return nil, nil, err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	silence := time.AfterFunc(d.Silence, func() { cancel(fmt.Errorf("the member has sent nothing for %s", d.Silence)) })
 	defer silence.Stop()
+	var guarding sync.WaitGroup
+	guarding.Go(func() { cancel(d.guardQuota(ctx)) })
+	defer guarding.Wait()
+	defer cancel(nil)
 	stream, err := d.Client.Snapshot(ctx)
 	if err != nil {
 		return nil, nil, errors.Join(context.Cause(ctx), err)
@@ -48,6 +52,17 @@ func (d Download) Open(ctx context.Context, size int64, dir string) (*snapshot.D
 		return nil, nil, errors.Join(context.Cause(ctx), err)
 	}
 	return db, scratch, nil
+}
+
+// guardQuota returns ErrQuota if the member's database nears its quota while the snapshot is open, and nil once ctx ends.
+func (d Download) guardQuota(ctx context.Context) error {
+	a := &attempt{candidate: candidate{Source: etcd.Source{Client: d.Client}}, options: Options{}.withDefaults()}
+	select {
+	case <-ctx.Done(): // a short snapshot needs no further request
+		return nil
+	case <-time.After(a.options.PollEvery):
+		return a.newGuard(ctx, &meter{attempt: a}).watch(ctx)
+	}
 }
 
 // progressReader reports how many bytes were read so far.
