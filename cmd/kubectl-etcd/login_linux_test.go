@@ -76,7 +76,7 @@ func TestNoLoginProgramIsLeft(t *testing.T) {
 					_ = syscall.Kill(id, syscall.SIGKILL) // it may have ended
 				}
 			})
-			c := withLogin(t, dir, test.login, `sleep 100 & echo $! >others; exec kubectl-etcd status `+test.args)
+			c := withLogin(t, dir, test.login, `export KUBERNETES_EXEC_INFO=left-over; sleep 100 & echo $! >others; exec kubectl-etcd status `+test.args)
 			if err := c.Start(); err != nil {
 				t.Fatal(err)
 			}

@@ -4,6 +4,7 @@ package tunnel
 
 import (
 	"bytes"
+	"os"
 	"syscall"
 )
 
@@ -13,7 +14,13 @@ func startNoMore() { syscall.ForkLock.RLock() }
 // isLogin looks for the variable that client-go gives a login program. Other children may be those of a shell that has replaced
 // itself with this program.
 func (p process) isLogin() bool {
-	return bytes.Contains(append([]byte{0}, p.environment()...), []byte("\x00KUBERNETES_EXEC_INFO="))
+	const name = "KUBERNETES_EXEC_INFO"
+	for variable := range bytes.SplitSeq(p.environment(), []byte{0}) {
+		if value, found := bytes.CutPrefix(variable, []byte(name+"=")); found {
+			return string(value) != os.Getenv(name) // if the user has exported it, every child has that value
+		}
+	}
+	return false
 }
 
 func (p process) end(force bool) {
