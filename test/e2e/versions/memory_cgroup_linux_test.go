@@ -16,7 +16,7 @@ import (
 
 // controller has the names of the memory controller's files in one version of cgroups.
 type controller struct {
-	own                 *regexp.Regexp // finds the group in /proc/self/cgroup
+	own                 *regexp.Regexp // finds the controller in /proc/self/cgroup, and the parent for a new group
 	mount               string
 	limit, swap, events string
 	swapWithMemory      bool // the limit of swap is that of the sum of both
@@ -27,10 +27,11 @@ var controllers = []controller{
 		own: regexp.MustCompile(`(?m)^\d+:memory:(.*)$`), mount: "/sys/fs/cgroup/memory",
 		limit: "memory.limit_in_bytes", swap: "memory.memsw.limit_in_bytes", events: "memory.oom_control", swapWithMemory: true,
 	},
-	{own: regexp.MustCompile(`(?m)^0::(.*)$`), mount: "/sys/fs/cgroup", limit: "memory.max", swap: "memory.swap.max", events: "memory.events"},
+	// With version 2, only the root passes on its controllers while it has processes.
+	{own: regexp.MustCompile(`(?m)^0::(/)`), mount: "/sys/fs/cgroup", limit: "memory.max", swap: "memory.swap.max", events: "memory.events"},
 }
 
-// cgroup is a child of the test's own memory cgroup.
+// cgroup is a memory cgroup that the test has made.
 type cgroup struct {
 	controller
 	dir string
@@ -67,7 +68,7 @@ func makeCgroup() (g cgroup, err error) {
 			return g, err
 		}
 		if _, err := os.Stat(g.file(g.limit)); err != nil {
-			return g, fmt.Errorf("with cgroup v2, run the test in the root cgroup, because no other with processes passes on its controllers: %w", err)
+			return g, fmt.Errorf("the root cgroup doesn't pass on the memory controller: %w", err)
 		}
 		return g, nil
 	}
