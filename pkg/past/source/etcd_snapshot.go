@@ -177,7 +177,8 @@ func (s *Spared) copyForChanges(ctx context.Context, key string, from, to int64)
 	case risk != nil:
 		return nil, s.refuseWatch(s.Client.MeasureWatch(ctx, key, from))
 	}
-	s.spec.warn(warning.Note(warning.Detour, "etcd's history is watched, which takes the member's time, because a snapshot has failed: %s", etcd.Shorten(s.failed)))
+	s.spec.warn(warning.Note(warning.Detour, "etcd's history is watched, which takes the member's time, because a snapshot has failed: %s",
+		etcd.Shorten(s.failed)))
 	return nil, nil
 }
 
