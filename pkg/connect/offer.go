@@ -67,21 +67,26 @@ func (o *opener) offerIfLarge(ctx context.Context, k *Kubernetes, c *Cluster) (*
 	if !status.IsFull() && o.preflight(ctx, k.Client, needs(Relay, c.Namespace)) == nil {
 		access.Image = o.RelayImage // without it, the key may still be read from etcd's own pod
 	}
-	if o.preflight(ctx, k.Client, needs(PortForward, c.Namespace)) == nil {
-		better, err := o.offer(ctx, k, c.Cluster, access)
-		if err == nil || ctx.Err() != nil {
-			return better, err
-		}
-		if !errors.Is(err, ErrNeedsCertificate) {
-			o.Notice(warning.Note(warning.Detour, "a node's certificate can't be used: %s", etcd.Shorten(err)))
-		}
-	}
 	const slow = "to spare this large etcd's memory, etcdctl reads only a few keys at a time"
-	if status.IsFull() { // no pod can be created
-		o.Notice(warning.Note(warning.Cost, "%s, which can take an hour; --on-node is fast, and %s is faster than this", slow, rerun.MemberMemory.Flag()))
+	note := warning.Note(warning.Cost, "%s; a client certificate is faster, such as that of --helper", slow)
+	if o.preflight(ctx, k.Client, needs(PortForward, c.Namespace)) != nil {
+		note = warning.Note(warning.Cost, "%s; a faster way needs the right to create pods/portforward", slow)
 	} else {
-		o.Notice(warning.Note(warning.Cost, "%s; a client certificate is faster, such as that of --helper", slow))
+		better, err := o.offer(ctx, k, c.Cluster, access)
+		switch {
+		case err == nil || ctx.Err() != nil:
+			return better, err
+		case !errors.Is(err, ErrNeedsCertificate):
+			note = warning.Note(warning.Cost, "%s, because a node's certificate can't be used: %s", slow, etcd.Shorten(err))
+		case o.Offer != nil: // the user has declined
+			note = warning.Note(warning.Cost, "%s", slow)
+		}
 	}
+	if status.IsFull() { // no pod can be created
+		note = warning.Note(warning.Cost, "%s, which can take an hour; --on-node is fast, and with memory to spare, %s is faster than this",
+			slow, rerun.MemberMemory.Flag())
+	}
+	o.Notice(note)
 	return c, nil
 }
 

@@ -41,9 +41,9 @@ func TestACertificateIsOfferedForALargeMember(t *testing.T) {
 		"few keys":       {member: memberOfSize(large, ""), change: func(o *opener) { o.ReadsKeys = false }, used: Exec},
 		"overruled":      {member: memberOfSize(large, ""), change: func(o *opener) { o.NoBudget = true }, used: Exec},
 		"agreed":         {member: memberOfSize(large, ""), agrees: true, offered: Helper, used: Helper, says: "using the certificate"},
-		"declined":       {member: memberOfSize(large, ""), offered: Helper, used: Exec, says: "--helper"},
+		"declined":       {member: memberOfSize(large, ""), offered: Helper, used: Exec, says: "at a time\n"},
 		"in a script":    {member: memberOfSize(large, ""), change: func(o *opener) { o.Offer = nil }, used: Exec, says: "--helper"},
-		"with an image":  {member: memberOfSize(large, ""), change: func(o *opener) { o.RelayImage = "image" }, offered: Relay, used: Exec, says: "--helper"},
+		"with an image":  {member: memberOfSize(large, ""), change: func(o *opener) { o.RelayImage = "image" }, offered: Relay, used: Exec, says: "few keys"},
 		"the pod fails":  {member: memberOfSize(large, ""), change: podFails, agrees: true, offered: Helper, used: Exec, says: "no room for pods"},
 		"full, no relay": {member: memberOfSize(large, full), change: func(o *opener) { o.RelayImage = "image" }, offered: Helper, used: Exec, says: "--on-node"},
 	} {

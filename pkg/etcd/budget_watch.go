@@ -15,7 +15,7 @@ import (
 )
 
 // ErrLargeHistory means that the changes since a revision are not known to fit in the [Budget].
-var ErrLargeHistory = errors.New("sending its history could make the member run out of memory")
+var ErrLargeHistory = errors.New("sending etcd's history could make the member run out of memory")
 
 // errMeasured ends the watch that runs beside a measurement.
 var errMeasured = errors.New("the history is measured")

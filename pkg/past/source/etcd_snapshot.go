@@ -184,7 +184,7 @@ func (s *Spared) copyForChanges(ctx context.Context, key string, from, to int64)
 
 // refuseWatch adds the next steps to the risk of a watch, if there is one, after a snapshot has failed.
 func (s *Spared) refuseWatch(risk error) error {
-	anyway := command.Textf("or, if the member can spare several times the size of its database in memory: %s", rerun.Overrule(rerun.MemberMemory))
+	anyway := command.Textf("or, if the member's pod can spare ten times its database's size in memory: %s", rerun.Overrule(rerun.MemberMemory))
 	switch {
 	case risk == nil:
 		return nil
@@ -194,7 +194,8 @@ func (s *Spared) refuseWatch(risk error) error {
 	case !errors.Is(risk, etcd.ErrLargeHistory):
 		return fmt.Errorf("read etcd's history: %w", risk)
 	case errors.Is(s.failed, errNoCertificate):
-		return command.WithHints(fmt.Errorf("%w, and %w", risk, s.failed), command.Textf("use a node's certificate: %s", rerun.Add("--helper")), anyway)
+		return command.WithHints(fmt.Errorf("%w, and %w", risk, s.failed),
+			command.Textf("if you may create pods and forward ports, use a node's certificate: %s", rerun.Add("--helper")), anyway)
 	}
 	return command.WithHints(fmt.Errorf("%w, and a snapshot has failed: %w", risk, s.failed),
 		command.Textf("if there is no room for it, choose another folder: %s", rerun.Set("--scratch-dir", rerun.Dir)), anyway)
