@@ -81,7 +81,7 @@ func TestWhatCIRuns(t *testing.T) {
 		"pkg/node/host.go":                         raced + " tune recover",
 		"pkg/agent/daemon/daemon.go":               raced + " agent",
 		"pkg/health/rules_down.go":                 raced + " maintain health",
-		"pkg/etcd/verdict.go":                      "unit race tools drills memory cluster maintain health",
+		"pkg/etcd/verdict.go":                      raced + " maintain health",
 		"pkg/distro/rows.go":                       plain + " k3s external health",
 		"test/cluster/k3s.go pkg/health/health.go": raced + " k3s health",
 		"test/older/etcd_test.go":                  plain,
@@ -95,7 +95,7 @@ func TestWhatCIRuns(t *testing.T) {
 func TestCIRunsOneJourneyOfEachFeature(t *testing.T) {
 	needs.Time(t, "it reads all journeys many times")
 	plan, features := ciPlan(t, change{everything: true}), featureSteps()
-	if want := "unit race tools drills memory cluster " + names(features); names(plan) != want {
+	if want := "unit race tools drills cluster " + names(features); names(plan) != want {
 		t.Fatalf("%q, want %q", names(plan), want)
 	}
 	for i, s := range plan[len(plan)-len(features):] {

@@ -27,9 +27,6 @@ func packageSteps() []step {
 		}},
 		{
 			name: "memory", about: "every command that only reads, against a member with a memory limit", suite: all,
-			paths: []string{
-				"pkg/etcd/", "pkg/past/", "pkg/top/", "pkg/backup/", "pkg/undelete/", "pkg/health/collect", "docs/commands.md", "test/e2e/versions/memory",
-			},
 			calls: []call{{flags: []string{"-tags=e2e", "-run=" + memoryTest}, packages: []string{"./test/e2e/versions"}, cluster: true}},
 		},
 	}
