@@ -83,7 +83,7 @@ func (o *opener) offerIfLarge(ctx context.Context, k *Kubernetes, c *Cluster) (*
 		}
 	}
 	if status.IsFull() { // no pod can be created
-		note = warning.Note(warning.Cost, "%s, which can take an hour; --on-node is fast, and with memory to spare, %s is faster than this",
+		note = warning.Note(warning.Cost, "%s, which can take an hour; --on-node is fast; if its pod has much memory to spare, add %s",
 			slow, rerun.MemberMemory.Flag())
 	}
 	o.Notice(note)

@@ -30,6 +30,7 @@ var exceptions = map[string]string{
 	"pkg/tune/rollout/recovery.go: Take(time.Second)":            "a lock on this machine",
 	"pkg/tune/rollout/serve.go: Take(time.Second)":               "a lock on this machine",
 	"pkg/backup/capture.go: Timeout = 5 * time.Second":           "the default of an option that the commands set",
+	"pkg/backup/guard.go: AfterFunc(slowAnswer)":                 "nothing fails at its end: the snapshot only goes faster",
 	"pkg/etcd/link.go: NewTimer(time.Second)":                    "it waits for our own goroutine, on a connection that has ended",
 	"pkg/etcd/skipping.go: limit = 3 * time.Second":              "it must end before etcd gives up on a write, whatever --timeout is",
 	"pkg/etcd/keys_etcdctl_watch.go: AfterFunc(5 * time.Second)": "it closes a connection",
