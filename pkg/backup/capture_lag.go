@@ -118,7 +118,7 @@ func awaitStop(ctx context.Context, now func() time.Time) error {
 		before := awake
 		awake = now()
 		if stopped := awake.Sub(before); stopped > awakeEvery+longestStop {
-			return fmt.Errorf("%w: this process was stopped for %s", errFellBehind, stopped.Round(time.Second))
+			return fmt.Errorf("%w: this process was stopped for %s", errFellBehind, max(stopped.Round(time.Second), time.Second))
 		}
 	}
 }

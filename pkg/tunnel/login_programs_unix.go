@@ -5,6 +5,7 @@ package tunnel
 import (
 	"bytes"
 	"os"
+	"slices"
 	"syscall"
 )
 
@@ -14,10 +15,9 @@ func startNoMore() { syscall.ForkLock.RLock() }
 // isLogin looks for the variable that client-go gives a login program. Other children may be those of a shell that has replaced
 // itself with this program.
 func (p process) isLogin() bool {
-	const name = "KUBERNETES_EXEC_INFO"
 	for variable := range bytes.SplitSeq(p.environment(), []byte{0}) {
-		if value, found := bytes.CutPrefix(variable, []byte(name+"=")); found {
-			return string(value) != os.Getenv(name) // if the user has exported it, every child has that value
+		if bytes.HasPrefix(variable, []byte("KUBERNETES_EXEC_INFO=")) {
+			return !slices.Contains(os.Environ(), string(variable)) // if the user has exported it, every child has that value
 		}
 	}
 	return false

@@ -196,8 +196,8 @@ func (l *FollowLog) capture(n backup.Notice) {
 	case e.Lost != nil:
 		l.Line(n.Time, "lost", e.Lost.Error(), nil)
 	case e.Missed > 0:
-		l.Line(n.Time, "follow", fmt.Sprintf("through %s, which is at revision %d; the last %d revisions are read from a snapshot, to spare its memory",
-			e.Connected, e.Head, e.Missed), map[string]any{"member": e.Connected, "head": e.Head, "missed": e.Missed})
+		l.Line(n.Time, "follow", fmt.Sprintf("through %s, which is at revision %d; to spare its memory, a snapshot gives the last %s",
+			e.Connected, e.Head, etcd.Count(e.Missed, "revision")), map[string]any{"member": e.Connected, "head": e.Head, "missed": e.Missed})
 	case e.Connected != "":
 		l.Line(n.Time, "follow", fmt.Sprintf("through %s, which is at revision %d", e.Connected, e.Head), map[string]any{"member": e.Connected, "head": e.Head})
 	case !e.Attested.IsZero():

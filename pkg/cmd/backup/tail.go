@@ -250,7 +250,7 @@ func (o *tailOptions) live(ctx context.Context, c *connect.Cluster, sources []et
 				o.Noticef("connection lost (%v); trying another member", e.Lost)
 			}
 			if e.Missed > 0 {
-				o.Detailf("reading %d revisions from a snapshot of %s, to spare its memory", e.Missed, e.Connected)
+				o.Detailf("reading %s from a snapshot of %s, to spare its memory", etcd.Count(e.Missed, "revision"), e.Connected)
 			}
 		},
 	}, r.pass(o.print))
