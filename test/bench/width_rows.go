@@ -71,7 +71,7 @@ var tasks = []task{
 	{name: "diff", sources: everywhere, line: "diff ETCD FROM --at BEFORE", shows: "deleted"},
 	{name: "at", sources: everywhere, line: "at BEFORE ONLY-FROM -- kubectl get pods -n " + lostNamespace, shows: "READY"},
 	{name: "revert --dry-run", sources: everywhere, line: "revert ETCD FROM --at BEFORE --dry-run configmap/routes -n " + watchedNamespace, shows: "settings"},
-	{name: "undelete", sources: alsoAPI, line: "undelete ETCD FROM", shows: "import-"},
+	{name: "undelete", sources: alsoAPI, line: "undelete ETCD FROM", shows: "namespace " + lostNamespace},
 	{name: "undelete NAMESPACE --dry-run", sources: alsoAPI, line: "undelete ETCD FROM --dry-run namespace/" + lostNamespace, shows: "1 namespace"},
 	{name: "undelete --since --dry-run", sources: everywhere, line: "undelete ETCD FROM --dry-run -A --since BEFORE", shows: "1 namespace"},
 	{name: "undelete -l --dry-run", sources: everywhere, line: "undelete ETCD FROM --dry-run configmaps -A -l " + lostLabel, shows: "comes back"},
