@@ -66,7 +66,7 @@ func (in *intake) missing(head segment.Revision) int64 {
 	return bytes
 }
 
-// lastRevision returns that of the last event in a response; 0 if it has none.
+// lastRevision returns the revision of the last event in a response, or 0 if it has no event.
 func lastRevision(message []byte) segment.Revision {
 	var last []byte
 	for len(message) > 0 {

@@ -89,7 +89,7 @@ type Options struct {
 	StallAfter time.Duration
 
 	// These are for bases.
-	background bool   // nobody waits for it, so it is paced
+	background bool   // it runs in the background, so it is paced
 	witnessed  bool   // other members' snapshots may confirm it
 	scratchDir string // for those
 }

@@ -92,7 +92,7 @@ func (g *guard) watch(ctx context.Context) error {
 const slowAnswer = time.Second
 
 // hurry ends the pace, which must not be the reason that a database gets near its limit. It also ends if the size is not watched,
-// or the member doesn't answer: one that defragments serves nobody until its snapshots are closed.
+// or the member doesn't answer: a defragmentation blocks all requests until the open snapshots are closed.
 func (g *guard) hurry() {
 	if g.pace != nil {
 		g.pace.SetLimit(rate.Inf)

@@ -10,7 +10,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/hashes"
 )
 
-// This file spreads a base that nobody waits for over time. At full speed, it takes the cores and the disk from the member
+// This file limits the speed of a background base. At full speed, it takes the cores and the disk from the member
 // that sends it, and from the one on the writer's node.
 
 const (

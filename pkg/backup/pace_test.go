@@ -61,7 +61,7 @@ func TestPaceEndsIfTheSizeIsNotKnown(t *testing.T) {
 	}
 }
 
-// A member that defragments answers nobody until its snapshots are closed.
+// A defragmentation blocks all requests to a member until its open snapshots are closed.
 func TestPaceEndsSoonIfTheMemberIsSilent(t *testing.T) {
 	t.Parallel()
 	line, sources := overLine(etcdtest.Start(t, 1, etcdtest.Options{}))

@@ -77,7 +77,7 @@ func (a *attempt) hear(ctx context.Context) *hearing {
 	h := &hearing{attempt: a}
 	h.ctx, h.cancel = context.WithCancelCause(ctx)
 	options := a.options
-	options.OnEvent = func(Event) {} // the progress is that of the base
+	options.OnEvent = func(Event) {} // only the base reports progress
 	for _, c := range a.witnesses {
 		h.copies = append(h.copies, witnessCopy{attempt: &attempt{candidate: c, options: options}})
 	}

@@ -19,7 +19,7 @@ type controller struct {
 	own                 *regexp.Regexp // finds the controller in /proc/self/cgroup, and the parent for a new group
 	mount               string
 	limit, swap, events string
-	swapWithMemory      bool // the limit of swap is that of the sum of both
+	swapWithMemory      bool // the swap file limits memory and swap together
 }
 
 var controllers = []controller{
