@@ -123,7 +123,9 @@ func TestLargeValuesComeInFragments(t *testing.T) {
 	for range puts {
 		etcdtest.Put(t, client.Raw(), "large", strings.Repeat("x", 1<<20))
 	}
-	if used, events := ways(t, sourcesOf(cluster), at, at.Revision+puts); !slices.Equal(used, []delivery{{fragments: true}, {}}) || len(events) != puts {
+	sources := sourcesOf(cluster)
+	sources[0].Client.LiftBudget() // whether the member counts as large depends on when bbolt frees its old pages
+	if used, events := ways(t, sources, at, at.Revision+puts); !slices.Equal(used, []delivery{{fragments: true}, {}}) || len(events) != puts {
 		t.Errorf("ways %+v, events %v", used, events)
 	}
 }
