@@ -196,6 +196,8 @@ func (s *Spared) refuseWatch(risk error) error {
 	case errors.Is(s.failed, errNoCertificate):
 		return command.WithHints(fmt.Errorf("%w, and %w", risk, s.failed),
 			command.Textf("if you may create pods and forward ports, use a node's certificate: %s", rerun.Add("--helper")), anyway)
+	case errors.Is(s.failed, backup.ErrQuota): // its own hint makes room in etcd
+		return fmt.Errorf("%w, and a snapshot has failed: %w", risk, s.failed)
 	}
 	return command.WithHints(fmt.Errorf("%w, and a snapshot has failed: %w", risk, s.failed),
 		command.Textf("if there is no room for it, choose another folder: %s", rerun.Set("--scratch-dir", rerun.Dir)), anyway)
