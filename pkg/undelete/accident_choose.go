@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // logFilter selects deletions. Each comes with all that followed from it. The zero value selects all but the housekeeping.
@@ -162,7 +163,7 @@ func (l *deletionLog) Choose(f logFilter) (*logChoice, error) {
 		}
 		return n.hook || slices.ContainsFunc(byName[n.Name], has)
 	})
-	c.omit("its owner does not come back", slices.DeleteFunc(s.orphans, func(d *deletion) bool { // a new owner makes these again
+	c.omit(reason.Of(reason.OwnerStaysDeleted), slices.DeleteFunc(s.orphans, func(d *deletion) bool { // a new owner makes these again
 		return d.isReplaceable() && (d.parent.now == replaced || d.parent.again > 0 || d.parent.isReplaceable())
 	}))
 	c.noteEdges(f, s.members)
@@ -171,7 +172,7 @@ func (l *deletionLog) Choose(f logFilter) (*logChoice, error) {
 	c.note("another object of this name was deleted before; the later one comes back", s.earlier)
 	c.note("Helm had marked it as uninstalling before the history begins; to use the release again, run helm rollback",
 		slices.DeleteFunc(slices.Clone(s.members), func(d *deletion) bool { return d.version() == 0 || !uninstalling(d.meta) }))
-	c.omit(reasonSealedLabels, s.sealed)
+	c.omit(reason.Of(reason.EncryptedLabels), s.sealed)
 	if s.housekeeping > 0 && f.Names == nil {
 		c.note("stays deleted because it has a controller, but that has not created it again; to bring it back, name it", s.unreturned)
 		c.kept.Notes = append(c.kept.Notes, Note{Text: "left out as housekeeping: " + etcd.Count(s.housekeeping, "object") + "; --all includes them"})
@@ -207,7 +208,7 @@ func (c *logChoice) noteEdges(f logFilter, members []*deletion) {
 			continue
 		}
 		early, _ := slices.BinarySearchFunc(outside, since, func(d *deletion, since int64) int { return cmp.Compare(d.began, since) })
-		c.omit("it was deleted just before --since, and seems to be part of the same accident", outside[:early])
+		c.omit(reason.Of(reason.BeforePeriod), outside[:early])
 		c.note(fmt.Sprintf("stays deleted because of --until, but seems to be part of the same accident; for all of it, pass --since %d --until %d", first, last), outside[early:])
 		if l.compacted && !l.apart(l.From, first) {
 			text := "the history begins just before these deletions, so the first part of the accident may be missing"
@@ -257,8 +258,8 @@ func (l *deletionLog) lastOf(f logFilter) int64 {
 func (c *logChoice) Target() Target { return c.kept.Target }
 
 // Leave adds an object to those that the plan names as staying deleted.
-func (c *logChoice) Leave(o registry.Object, reason string) {
-	c.kept.Left = append(c.kept.Left, Left{Object: Object{Object: o}, Reason: reason})
+func (c *logChoice) Leave(o registry.Object, why reason.Reason) {
+	c.kept.Left = append(c.kept.Left, Left{Object: Object{Object: o}, Reason: why})
 }
 
 // Kept returns what a plan is made from. It fails if the running etcd has forgotten how a deletion went on that had not

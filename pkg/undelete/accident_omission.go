@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // omission is a missing object that a plan lacks, although the user probably wants it. It comes back if it is named.
@@ -21,8 +22,8 @@ type omission struct {
 	values []past.KeyValue // its own, and those of all that followed from it; nil unless it was deleted just before the target
 }
 
-func (d *deletion) omit(reason string) omission {
-	return omission{Left{Object: Object{Object: d.Object, Kind: d.object().Kind}, Reason: reason}, d.root().began, nil}
+func (d *deletion) omit(why reason.Reason) omission {
+	return omission{Left{Object: Object{Object: d.Object, Kind: d.object().Kind}, Reason: why}, d.root().began, nil}
 }
 
 // addOmissions adds omissions to what stays deleted, and returns those that the plan did not deal with already.
@@ -158,9 +159,9 @@ func (l *deletionLog) before(plan *Plan, next int64) (found []omission) {
 		if next == 0 || d.parent != nil || d.value.Key == "" || d.isRebuilt() || l.apart(d.began, next) {
 			continue
 		}
-		if reason := d.belongsTo(plan.Target, owners); reason != "" {
+		if why := d.belongsTo(plan.Target, owners); why != 0 {
 			if next = d.began; d.now == missing || d.now == going {
-				omission := d.omit(reason)
+				omission := d.omit(reason.Of(why))
 				omission.values = values[d]
 				found = append(found, omission)
 			}
@@ -170,22 +171,22 @@ func (l *deletionLog) before(plan *Plan, next int64) (found []omission) {
 	return found
 }
 
-// belongsTo returns the reason to name an object that was deleted before a target, or "" if it has nothing to do with that.
-func (d *deletion) belongsTo(target Target, owners map[types.UID]bool) string {
+// belongsTo returns the reason to name an object that was deleted before a target, or 0 if it has nothing to do with that.
+func (d *deletion) belongsTo(target Target, owners map[types.UID]bool) reason.Code {
 	places := d.places()
 	switch {
 	case d.meta != nil && !d.isReplaceable() && slices.ContainsFunc(d.meta.OwnerReferences, func(o metav1.OwnerReference) bool { return owners[o.UID] }):
-		return "it was deleted just before its owner"
+		return reason.BeforeOwner
 	case d.routine:
-		return ""
+		return 0
 	case target.Is(places[0]):
-		return "it was deleted just before its namespace"
+		return reason.BeforeNamespace
 	case target.Is(places[1]):
-		return reasonBeforeDefinition
+		return reason.BeforeDefinition
 	case target.Is(registry.Object{Resource: accidentNamespaces, Name: d.release().namespace}):
-		return "it was deleted just before the namespace of its Helm release"
+		return reason.BeforeReleaseNamespace
 	}
-	return ""
+	return 0
 }
 
 // Omissions returns the missing objects that belong to the choice, and that a plan for it may lack.
@@ -196,15 +197,15 @@ func (c *logChoice) Omissions(plan *Plan) []omission {
 	return slices.Concat(c.omitted, c.log.before(plan, 0))
 }
 
-func (c *logChoice) omit(why string, about []*deletion) {
+func (c *logChoice) omit(why reason.Reason, about []*deletion) {
 	for _, d := range about {
 		switch {
 		case !d.beganEarlier():
 			c.omitted = append(c.omitted, d.omit(why))
 		case d.now == going: // a period doesn't bring these back
-			c.Leave(d.Object, reasonStuck)
+			c.Leave(d.Object, reason.Of(reason.Stuck))
 		default:
-			c.Leave(d.Object, reasonTooLate)
+			c.Leave(d.Object, reason.Of(reason.BeganBeforeHistory))
 		}
 	}
 }

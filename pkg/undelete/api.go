@@ -21,12 +21,11 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // fieldManager is the field manager of the objects that we create or change through the API server.
 const fieldManager = "kubectl-etcd"
-
-const hadFinished = "it had finished, and would run again"
 
 // API creates and changes objects through the API server.
 type API struct {
@@ -70,7 +69,7 @@ func (a API) createCopies(ctx context.Context, objects []Object) (Outcome, error
 		case errors.As(err, &unanswered), err != nil && ctx.Err() != nil:
 			return done, fmt.Errorf("create %s: %w", o, err)
 		case err != nil:
-			done.Conflict = append(done.Conflict, Left{Object: o, Reason: err.Error(), refused: true})
+			done.Conflict = append(done.Conflict, Left{Object: o, Reason: reason.Of(reason.Refused, err.Error())})
 		case left != nil:
 			left.Object = o
 			done.Conflict = append(done.Conflict, *left)
@@ -87,17 +86,17 @@ func (a API) createCopies(ctx context.Context, objects []Object) (Outcome, error
 func (a API) create(ctx context.Context, o Object, uids map[types.UID]types.UID, volumes map[string]bool) (left *Left, err error) {
 	object, err := registry.Decode(o.stored.Value)
 	if errors.Is(err, registry.ErrEncrypted) {
-		return &Left{Reason: "its value is encrypted"}, nil
+		return &Left{Reason: reason.Of(reason.Encrypted)}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	if finished(object) {
-		return &Left{Reason: hadFinished, over: true}, nil
+		return &Left{Reason: reason.Of(reason.JobFinished)}, nil
 	}
 	client, err := a.resource(object.GroupVersionKind(), object.GetNamespace())
 	if meta.IsNoMatchError(err) {
-		return &Left{Reason: "the API server has no such resource type"}, nil
+		return &Left{Reason: reason.Of(reason.NoType)}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -107,7 +106,7 @@ func (a API) create(ctx context.Context, o Object, uids map[types.UID]types.UID,
 	}
 	if o.Resource == claimType && !volumes[claimedVolume(object)] {
 		if err := a.release(ctx, object); apierrors.IsForbidden(err) && a.WithoutEtcd {
-			left = &Left{Reason: "it is back, but only an administrator can give it its volume", Volume: claimedVolume(object)}
+			left = &Left{Reason: reason.Of(reason.VolumeNeedsAdmin), Volume: claimedVolume(object)}
 		} else if err != nil {
 			return nil, err
 		}
@@ -133,7 +132,7 @@ func (a API) meet(ctx context.Context, client dynamic.ResourceInterface, o Objec
 		return nil, nil
 	}
 	if !a.WithoutEtcd { // another undelete compares them
-		return &Left{Reason: existsAgain}, nil
+		return &Left{Reason: reason.Of(reason.ExistsAgain)}, nil
 	}
 	if o.Resource == "serviceaccounts" && o.Name == "default" && len(there.GetManagedFields()) == 0 {
 		_, err := client.Update(ctx, revertedTo(there, old), metav1.UpdateOptions{FieldManager: fieldManager})

@@ -49,7 +49,7 @@ func TestCreateRefused(t *testing.T) {
 		return true, nil, apierrors.NewInternalError(errors.New("failed calling webhook"))
 	})
 	done, err := API{Client: client, Mapper: served{mapper}}.createCopies(t.Context(), c.plan(shop).Objects)
-	if err != nil || done.Written != 2 || len(done.Conflict) != 1 || !strings.Contains(done.Conflict[0].Reason, "failed calling webhook") {
+	if err != nil || done.Written != 2 || len(done.Conflict) != 1 || !strings.Contains(done.Conflict[0].Reason.String(), "failed calling webhook") {
 		t.Errorf("got %+v, %v", done, err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // justAfter is how long after its owner the garbage collector has usually deleted an object. perObject is added.
@@ -44,7 +45,7 @@ func (w *world) leaveOwnedByEncrypted(plan *Plan) {
 	w.belong()
 	for _, o := range w.lost {
 		if w.back[o.Object] == nil && (o.stored.Now == nil || w.isGoing(o)) && w.hasEncryptedOwner(o.Namespace, o.owners()) {
-			plan.Left = append(plan.Left, Left{Object: *o, Reason: reasonSealedOwner})
+			plan.Left = append(plan.Left, Left{Object: *o, Reason: reason.Of(reason.EncryptedOwner)})
 		}
 	}
 }
@@ -152,7 +153,7 @@ func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err err
 		case together && likely.have(o):
 			w.guessed[o.stored.Key] = true
 		case doubtful:
-			plan.Left = append(plan.Left, Left{Object: *o, Reason: reasonUndated})
+			plan.Left = append(plan.Left, Left{Object: *o, Reason: reason.Of(reason.EncryptedUndated)})
 		case likely.have(o):
 			others = append(others, *o)
 		}

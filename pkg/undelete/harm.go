@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // previewFunc returns the plan that follows a wait. It gets a deletion like that of [awaitAhead].
@@ -83,12 +84,12 @@ func (w *heldDeletion) safeToRemove(p *Plan) map[types.UID]bool {
 	hasAPIServer := w.volumes != nil
 	heldBefore := !w.target.several() // those were read after the deletion began, when every blocker's life looks over
 	safe := map[types.UID]bool{}
-	orphans := slices.ContainsFunc(p.Left, func(left Left) bool { return left.Reason == reasonSealedOwner })
+	orphans := slices.ContainsFunc(p.Left, func(left Left) bool { return left.Reason.Code == reason.EncryptedOwner })
 	for _, o := range p.Objects {
 		safe[cmp.Or(o.UID, lifeOf(o.Stored()))] = o.meta != nil || !orphans
 	}
 	for _, left := range slices.Concat(p.Rebuilt, p.NewUID, p.Left) {
-		safe[left.UID] = left.rebuilt || left.newUID && hasAPIServer || left.over && heldBefore
+		safe[left.UID] = left.Reason.IsRebuilt() || left.newUID && hasAPIServer || left.Reason.IsOver() && heldBefore
 	}
 	return safe
 }

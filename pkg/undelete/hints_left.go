@@ -9,6 +9,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // stillDeleted is an error if something did not come back.
@@ -27,8 +28,8 @@ func (u *undeleter) stillDeleted(plan *Plan, done Outcome) error {
 
 // nextSteps returns a hint for each kind of reason for which objects stay deleted.
 func (u *undeleter) nextSteps(plan *Plan, left []Left) (hints []command.Text) {
-	said := map[string]bool{}
-	if first := left[0]; first.Reason == reasonReplaced && first.Volume == "" { // the error names it, and it may own the omitted ones
+	said := map[reason.Reason]bool{}
+	if first := left[0]; first.Reason.Code == reason.Replaced && first.Volume == "" { // the error names it, and it may own the omitted ones
 		hints, said[first.Reason] = append(hints, u.revertHint(plan, first)), true
 	}
 	if len(u.omitted) > 0 {
@@ -46,27 +47,27 @@ func (u *undeleter) nextSteps(plan *Plan, left []Left) (hints []command.Text) {
 			continue
 		}
 		said[l.Reason] = true
-		switch l.Reason {
-		case reasonReplaced, reasonReplacedSealed:
+		switch l.Reason.Code {
+		case reason.Replaced, reason.ReplacedEncrypted:
 			hints = append(hints, u.revertHint(plan, l))
-		case reasonUndated, reasonSealedOwner, reasonSealedLabels, reasonStuck, reasonBeforeDefinition:
-			if l.Reason != reasonStuck && l.Reason != reasonBeforeDefinition && u.Flags.EncryptionConfig == "" {
+		case reason.EncryptedUndated, reason.EncryptedOwner, reason.EncryptedLabels, reason.Stuck, reason.BeforeDefinition:
+			if l.Reason.Code != reason.Stuck && l.Reason.Code != reason.BeforeDefinition && u.Flags.EncryptionConfig == "" {
 				hints = append(hints, u.ownersHint())
 			}
 			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.alone(l.Object.Object)))
-		case reasonBound:
+		case reason.BoundVolume:
 			hints = append(hints, command.Textf("don't delete its claim; to keep its disk even if that happens: %s", retainLine(l.Name)))
-		case reasonSealedGoing:
+		case reason.TerminatingEncrypted:
 			hints = append(hints, command.Textf("to end its deletion without loss, pass the keys that the API server had before it: %s", u.sameWithKeys()))
 			blocked = true
-		case reasonUnreadable, reasonOtherKey, reasonUnusedKey(nameOfKey(l.Stored()), l.Resource):
+		case reason.Unreadable, reason.OtherKey, reason.UnusedKey:
 			hints = append(hints, u.unreadableHints(l)...)
-		case reasonNeedsUnreadable: // the hint for what it needs brings it back too
-		case reasonTooLate, reasonEarlier:
+		case reason.NeedsUnreadable: // the hint for what it needs brings it back too
+		case reason.AlreadyDeleting, reason.BeganBeforeHistory, reason.BeganEarlier:
 			hints = append(hints, u.earlierHints(l)...)
-		case reasonNoNamespace(l.Namespace):
+		case reason.NoNamespace:
 			hints, blocked = append(hints, u.placeHint(left, namespaceOf(l.Object.Object))...), true
-		case reasonNoDefinition(l.ResourceName()):
+		case reason.NoDefinition:
 			hints, blocked = append(hints, u.placeHint(left, definitionOf(l.Object.Object))...), true
 		default:
 			blocked = true
@@ -151,7 +152,7 @@ func (u *undeleter) revertHint(plan *Plan, l Left) command.Text {
 		reading = u.withEtcd
 	}
 	args := objectAt(l.Object.Object, revision)
-	if l.Reason == reasonReplacedSealed && u.Flags.EncryptionConfig == "" {
+	if l.Reason.Code == reason.ReplacedEncrypted && u.Flags.EncryptionConfig == "" {
 		args = append(args, "--encryption-config", rerun.File.String())
 	}
 	if l.Risk != "" { // a claim whose volume is gone, or belongs to another claim

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // This part of the package says why there is no plan, and what to do next.
@@ -134,7 +135,7 @@ func (u *undeleter) explainStuck(ctx context.Context, cause error) error {
 			continue
 		}
 		o, _ := u.Target.parse(key)
-		err := fmt.Errorf("%s: %s; nothing was changed", o, reasonStuck)
+		err := fmt.Errorf("%s: %s; nothing was changed", o, reason.Of(reason.Stuck))
 		if u.Target.Name == "" {
 			return command.WithHint(err, "name each such object alone: %s", u.again(objectArgs(o)...))
 		}

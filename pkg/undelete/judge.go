@@ -21,6 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // sort decides what to do with every object that belongs to the target, and puts those that come back in the order in
@@ -51,11 +52,11 @@ func (w *world) sort(ctx context.Context, plan *Plan) error {
 		w.leave(o)
 		left.Object = *o
 		switch {
-		case left.Reason == "": // it is back
+		case left.Reason.Code == 0: // it is back
 			if o.meta == nil {
 				returned[o.UID] = true
 			}
-		case left.rebuilt:
+		case left.Reason.IsRebuilt():
 			w.rebuilt[o.UID] = true
 			plan.Rebuilt = append(plan.Rebuilt, *left)
 		case left.newUID:
@@ -129,12 +130,12 @@ func (w *world) judgeOwners(o *Object, alive map[types.UID]bool) *Left {
 	}
 	if o.Held != "" {
 		o.Held = ""
-		return &Left{Reason: stillGoing}
+		return &Left{Reason: reason.Of(reason.Terminating)}
 	}
 	if i := slices.IndexFunc(owners, func(owner metav1.OwnerReference) bool { return w.rebuilt[owner.UID] }); i >= 0 {
-		return &Left{Reason: "it comes with its new " + owners[i].Kind, rebuilt: true}
+		return &Left{Reason: reason.Of(reason.ComesWithOwner, owners[i].Kind)}
 	}
-	return &Left{Reason: fmt.Sprintf("its owner, %s %s, no longer exists, so Kubernetes would delete it again", owners[0].Kind, owners[0].Name), newUID: true}
+	return &Left{Reason: reason.Of(reason.OwnerGone, owners[0].Kind, owners[0].Name), newUID: true}
 }
 
 // first lists the resources that others need, in this order. A claim comes before its volume: a volume whose claim does
@@ -159,9 +160,6 @@ func rank(o registry.Object) int {
 
 // judge returns the reason not to write an object back, or nil if there is none.
 func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (*Left, error) {
-	left := func(format string, args ...any) (*Left, error) {
-		return &Left{Reason: fmt.Sprintf(format, args...)}, nil
-	}
 	if now := o.stored.Now; now != nil {
 		kv, exists := w.again[o.stored.Key]
 		switch {
@@ -179,18 +177,18 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 	}
 	if o.Namespace != "" {
 		if exists, err := w.hasNamespace(ctx, o.Namespace); err != nil || !exists {
-			return &Left{Reason: reasonNoNamespace(o.Namespace)}, err
+			return &Left{Reason: reason.Of(reason.NoNamespace, o.Namespace)}, err
 		}
 	}
 	if _, err := registry.Metadata(o.stored.Value); err != nil && !errors.Is(err, registry.ErrEncrypted) {
-		return left("its value can't be read: %v", err)
+		return &Left{Reason: reason.Of(reason.Undecodable, err.Error())}, nil
 	}
 	if o.meta != nil && o.meta.DeletionTimestamp != nil {
-		return &Left{Reason: reasonTooLate, over: true}, nil
+		return &Left{Reason: reason.Of(reason.AlreadyDeleting)}, nil
 	}
 	if o.Group != "" && o.Resource != crds && o.Resource != "apiservices" {
-		if reason, err := w.judgeCustom(ctx, o); reason != "" || err != nil {
-			return &Left{Reason: reason}, err
+		if left, err := w.judgeCustom(ctx, o); left != nil || err != nil {
+			return left, err
 		}
 	}
 	if left, err := w.judgeEncrypted(ctx, o); left != nil || err != nil {
@@ -199,7 +197,7 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 	inside := o.Group == "" && slices.Contains([]string{"pods", "services", "endpoints", "endpointslices", "persistentvolumeclaims", "persistentvolumes"}, o.Resource)
 	switch {
 	case o.meta == nil && inside:
-		return left("it is encrypted, so it is unknown whether it would do harm")
+		return &Left{Reason: reason.Of(reason.EncryptedRisky)}, nil
 	case o.meta == nil, !inside && (o.Group != "" || o.Resource != "secrets" && o.Resource != "jobs"):
 		return nil, nil
 	}
@@ -216,12 +214,12 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 		return judgeJob(object, time.Now())
 	case "endpoints":
 		if made, err := w.hasSelector(ctx, o); err != nil || made {
-			return &Left{Reason: "its Service recreates it", rebuilt: true}, err
+			return &Left{Reason: reason.Of(reason.MadeByService)}, err
 		}
 	case "endpointslices":
 		switch object.GetLabels()[discoveryv1.LabelManagedBy] { // users set other manager names on their own slices
 		case "endpointslice-controller.k8s.io", "endpointslicemirroring-controller.k8s.io":
-			return &Left{Reason: "its Service recreates it", rebuilt: true}, nil
+			return &Left{Reason: reason.Of(reason.MadeByService)}, nil
 		}
 	case "persistentvolumeclaims":
 		return w.judgeClaim(ctx, o, object)
@@ -264,7 +262,7 @@ func (w *world) hasNamespace(ctx context.Context, name string) (bool, error) {
 // can read it, it can still be recreated through the API server.
 func (w *world) judgeEncrypted(ctx context.Context, o *Object) (*Left, error) {
 	if w.unreadable[o.stored.Key] {
-		return &Left{Reason: reasonUnreadable, newUID: o.stored.Encrypted != nil}, nil
+		return &Left{Reason: reason.Of(reason.Unreadable), newUID: o.stored.Encrypted != nil}, nil
 	}
 	key, directory := nameOfKey(o.stored.KeyValue), directoryOf(o.stored.Key, o.Object)
 	alone, err := w.isAlone(ctx, directory, key, nameOfKey)
@@ -278,11 +276,11 @@ func (w *world) judgeEncrypted(ctx context.Context, o *Object) (*Left, error) {
 		if alone, err := w.isAlone(ctx, directory, identityOfKey(o.stored.KeyValue), identityOfKey); err != nil || !alone {
 			return nil, err
 		}
-		return &Left{Reason: reasonOtherKey, newUID: o.meta != nil}, nil
+		return &Left{Reason: reason.Of(reason.OtherKey), newUID: o.meta != nil}, nil
 	case key == "":
-		return &Left{Reason: fmt.Sprintf("it is not encrypted, and all other %s are: if the API servers read only encrypted ones, they could list none of them", o.Resource), newUID: true}, nil
+		return &Left{Reason: reason.Of(reason.NotEncrypted, o.Resource), newUID: true}, nil
 	}
-	return &Left{Reason: reasonUnusedKey(key, o.Resource), newUID: o.meta != nil}, nil
+	return &Left{Reason: reason.Of(reason.UnusedKey, key, o.Resource), newUID: o.meta != nil}, nil
 }
 
 // nameOfKey returns the name of the key with which a value is encrypted, or "".
@@ -317,26 +315,26 @@ func (w *world) isAlone(ctx context.Context, directory, key string, keyOf func(p
 }
 
 // judgeCustom requires the definition of a custom resource, with the version in which the object is stored.
-func (w *world) judgeCustom(ctx context.Context, o *Object) (why string, err error) {
+func (w *world) judgeCustom(ctx context.Context, o *Object) (*Left, error) {
 	definition, err := w.definition(ctx, o.Object)
 	if past.IsUnread(err) { // its type is served, or it would not have been read
-		return "", nil
+		return nil, nil
 	}
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	name := definitionOf(o.Object).Name
 	if definition == nil {
-		return reasonNoDefinition(name), nil
+		return &Left{Reason: reason.Of(reason.NoDefinition, name)}, nil
 	}
 	if o.meta == nil {
-		return "", nil // its version is not known; definitions keep their stored versions
+		return nil, nil // its version is not known; definitions keep their stored versions
 	}
 	versions, _, _ := unstructured.NestedStringSlice(definition.Object, "status", "storedVersions")
 	if _, version, _ := strings.Cut(o.meta.APIVersion, "/"); !slices.Contains(versions, version) {
-		return fmt.Sprintf("it is stored in version %s, which CRD %s no longer has", version, name), nil
+		return &Left{Reason: reason.Of(reason.OldVersion, version, name)}, nil
 	}
-	return "", nil
+	return nil, nil
 }
 
 // definition returns an object's CustomResourceDefinition if the definition exists or is being restored, and nil
@@ -356,7 +354,7 @@ func (w *world) definition(ctx context.Context, o registry.Object) (*unstructure
 
 func judgePod(pod *unstructured.Unstructured) *Left {
 	if owner := metav1.GetControllerOf(pod); owner != nil {
-		return &Left{Reason: "its " + owner.Kind + " makes it", rebuilt: true}
+		return &Left{Reason: reason.Of(reason.MadeByOwner, owner.Kind)}
 	}
 	policy, _, _ := unstructured.NestedString(pod.Object, "spec", "restartPolicy")
 	phase, _, _ := unstructured.NestedString(pod.Object, "status", "phase")
@@ -364,9 +362,9 @@ func judgePod(pod *unstructured.Unstructured) *Left {
 	case policy == string(corev1.RestartPolicyAlways):
 		return nil
 	case phase == string(corev1.PodSucceeded), phase == string(corev1.PodFailed):
-		return &Left{Reason: "it had ended", over: true}
+		return &Left{Reason: reason.Of(reason.PodEnded)}
 	}
-	return &Left{Reason: "a Pod with restartPolicy " + policy + " does not start again", newUID: true}
+	return &Left{Reason: reason.Of(reason.PodRunsOnce, policy), newUID: true}
 }
 
 // judgeJob leaves out a finished Job that Kubernetes deletes within a minute, because of its ttlSecondsAfterFinished.
@@ -379,7 +377,7 @@ func judgeJob(object *unstructured.Unstructured, now time.Time) (*Left, error) {
 		ended := condition.Status == corev1.ConditionTrue && (condition.Type == batchv1.JobComplete || condition.Type == batchv1.JobFailed)
 		ttl := job.Spec.TTLSecondsAfterFinished
 		if ended && ttl != nil && condition.LastTransitionTime.Add(time.Duration(*ttl)*time.Second).Before(now.Add(time.Minute)) {
-			return &Left{Reason: fmt.Sprintf("it had finished, and Kubernetes deletes it %s after that", etcd.Count(int(*ttl), "second")), over: true}, nil
+			return &Left{Reason: reason.Of(reason.JobExpired, etcd.Count(int(*ttl), "second"))}, nil
 		}
 	}
 	return nil, nil
@@ -432,7 +430,7 @@ func uses(service *unstructured.Unstructured) (all []string) {
 func judgeService(service *unstructured.Unstructured, taken map[string]string) *Left {
 	for _, use := range uses(service) {
 		if other := taken[use]; other != "" && other != service.GetNamespace()+"/"+service.GetName() {
-			return &Left{Reason: "its " + use + " belongs to Service " + other + " now", newUID: true}
+			return &Left{Reason: reason.Of(reason.AddressTaken, use, "Service "+other), newUID: true}
 		}
 	}
 	return nil
@@ -460,10 +458,10 @@ func (w *world) judgeClaim(ctx context.Context, o *Object, claim *unstructured.U
 		return nil, unlessUnread(err)
 	}
 	if volume == nil {
-		return &Left{Reason: "its volume " + name + " no longer exists"}, nil
+		return &Left{Reason: reason.Of(reason.VolumeGone, name)}, nil
 	}
 	if volume.GetDeletionTimestamp() != nil {
-		return &Left{Reason: "its volume " + name + " is being deleted"}, nil
+		return &Left{Reason: reason.Of(reason.VolumeTerminating, name)}, nil
 	}
 	ref, _, _ := unstructured.NestedStringMap(volume.Object, "spec", "claimRef")
 	switch {
@@ -473,9 +471,9 @@ func (w *world) judgeClaim(ctx context.Context, o *Object, claim *unstructured.U
 		}
 		return nil, nil
 	case ref["uid"] == "" && ref["namespace"] == claim.GetNamespace() && ref["name"] == claim.GetName():
-		return &Left{Reason: "its volume " + name + " waits for a new claim of that name", newUID: true}, nil
+		return &Left{Reason: reason.Of(reason.VolumeAwaitsClaim, name), newUID: true}, nil
 	}
-	return &Left{Reason: "its volume " + name + " belongs to another claim now"}, nil
+	return &Left{Reason: reason.Of(reason.VolumeTaken, name)}, nil
 }
 
 // loseDisk reports whether Kubernetes deletes the disk of a volume, or has done so.
@@ -490,7 +488,7 @@ func loseDisk(volume *unstructured.Unstructured) bool {
 // deleted. A recreated volume names its claim without a UID, and waits for it instead.
 func (w *world) judgeVolume(ctx context.Context, volume *unstructured.Unstructured) (*Left, error) {
 	if loseDisk(volume) {
-		return &Left{Reason: "it was released with the reclaim policy Delete, so its disk was probably deleted with it"}, nil
+		return &Left{Reason: reason.Of(reason.VolumeReclaimed)}, nil
 	}
 	policy, _, _ := unstructured.NestedString(volume.Object, "spec", "persistentVolumeReclaimPolicy")
 	ref, _, _ := unstructured.NestedStringMap(volume.Object, "spec", "claimRef")
@@ -502,7 +500,7 @@ func (w *world) judgeVolume(ctx context.Context, volume *unstructured.Unstructur
 		return nil, err
 	}
 	if claim == nil || string(claim.GetUID()) != ref["uid"] || claim.GetDeletionTimestamp() != nil {
-		return &Left{Reason: "its claim " + ref["namespace"] + "/" + ref["name"] + " no longer exists, so Kubernetes would delete its disk", newUID: true}, nil
+		return &Left{Reason: reason.Of(reason.ClaimGone, ref["namespace"]+"/"+ref["name"]), newUID: true}, nil
 	}
 	return nil, nil
 }
@@ -515,7 +513,7 @@ func (w *world) judgeToken(ctx context.Context, o *Object, token *unstructured.U
 		return nil, unlessUnread(err)
 	}
 	if account == nil || string(account.GetUID()) != token.GetAnnotations()[corev1.ServiceAccountUIDKey] {
-		return &Left{Reason: "its ServiceAccount " + name + " is another one now, so Kubernetes would delete it again"}, nil
+		return &Left{Reason: reason.Of(reason.AccountReplaced, name)}, nil
 	}
 	return nil, nil
 }

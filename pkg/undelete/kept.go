@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // Several returns the target for objects of any types. They are as [registry.ParseKey] returns them.
@@ -214,50 +215,45 @@ func (w *world) take(ctx context.Context, now past.Source, values []past.KeyValu
 func (w *world) judgeGoing(ctx context.Context, o *Object) (*Left, error) {
 	switch {
 	case o.Resource == "pods" && o.meta != nil && metav1.GetControllerOf(o.meta) != nil:
-		return &Left{Reason: "its " + metav1.GetControllerOf(o.meta).Kind + " makes it", rebuilt: true}, nil
+		return &Left{Reason: reason.Of(reason.MadeByOwner, metav1.GetControllerOf(o.meta).Kind)}, nil
 	case o.meta != nil && o.meta.DeletionTimestamp != nil:
-		return &Left{Reason: reasonEarlier, over: true}, nil
+		return &Left{Reason: reason.Of(reason.BeganEarlier)}, nil
 	}
 	if o.Namespace != "" && !w.target.Is(namespaceOf(o.Object)) {
 		if stays, err := w.hasNamespace(ctx, o.Namespace); !stays {
-			return &Left{Reason: "namespace " + o.Namespace + " is being deleted; name it too"}, err
+			return &Left{Reason: reason.Of(reason.TerminatingNamespace, o.Namespace)}, err
 		}
 	}
 	definition, err := w.definition(ctx, o.Object)
 	if definition != nil && definition.GetDeletionTimestamp() != nil && !w.target.Is(definitionOf(o.Object)) {
-		return &Left{Reason: "CRD " + definition.GetName() + " is being deleted; name it too"}, nil
+		return &Left{Reason: reason.Of(reason.TerminatingDefinition, definition.GetName())}, nil
 	}
 	if unlessUnread(err) != nil {
 		return nil, err
 	}
-	left := &Left{Reason: stillGoing}
+	left := &Left{Reason: reason.Of(reason.Terminating)}
 	holder, _, err := w.holder(ctx, o.Object, w.again[o.stored.Key])
 	switch {
 	case holder != "" && o.meta == nil:
-		left.loss = reasonSealedGoing
+		left.Reason = reason.Of(reason.TerminatingEncrypted)
 	case holder != "":
-		left.loss = "it is still being deleted, and waits for " + holder + afterwards
+		left.Reason = reason.Of(reason.TerminatingHeld, holder)
 	}
 	if err != nil || w.target.Cancels {
 		return left, err
 	}
 	bound, err := w.keptByClaim(ctx, o)
 	if bound {
-		left.loss = reasonBound
+		left.Reason = reason.Of(reason.BoundVolume)
 	}
 	return left, err
 }
-
-const (
-	stillGoing = "it is still being deleted" + afterwards
-	afterwards = "; run the same command again when it is gone"
-)
 
 // goingObjects returns the objects that the plan leaves out because they are still being deleted, and the revision of the
 // running etcd at which the plan began to look.
 func (p *Plan) goingObjects() (going []registry.Object, revision int64) {
 	for _, left := range p.Left {
-		if left.Reason == stillGoing {
+		if left.Reason.IsTerminating() {
 			going = append(going, left.Object.Object)
 		}
 	}

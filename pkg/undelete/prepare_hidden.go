@@ -3,7 +3,6 @@ package undelete
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -56,7 +56,7 @@ func (u *undeleter) noteHidden(ctx context.Context, plan *Plan) error {
 	}
 	for i, left := range plan.NewUID {
 		if u.mayHaveUnseenOwner(left) {
-			plan.NewUID[i].Reason = fmt.Sprintf("its owner, %s %s, no longer exists, or you may not see it", left.owners()[0].Kind, left.owners()[0].Name)
+			plan.NewUID[i].Reason = reason.Of(reason.OwnerUnseen, left.owners()[0].Kind, left.owners()[0].Name)
 		}
 	}
 	if u.Several || u.Target.Selector.Labels != nil && u.At.IsZero() {
@@ -83,7 +83,7 @@ func (u *undeleter) noteHidden(ctx context.Context, plan *Plan) error {
 
 // mayHaveUnseenOwner reports whether an object that the plan takes for ownerless may have an owner of a type that is not read.
 func (u *undeleter) mayHaveUnseenOwner(left Left) bool {
-	return strings.HasPrefix(left.Reason, "its owner") && len(u.APIServer.Unread()) > 0
+	return len(u.APIServer.Unread()) > 0 && (left.Reason.Code == reason.OwnerGone || left.Reason.Code == reason.OwnerUnseen)
 }
 
 // defines reports whether the target has the definition of a type.

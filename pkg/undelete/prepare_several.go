@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // planSeveral plans for objects of any types.
@@ -100,12 +101,12 @@ func (u *undeleter) leaveUnknown(ctx context.Context) error {
 	now, err := u.Etcd.Newest(ctx, keys)
 	for _, name := range u.choice.Unknown {
 		kv, exists := now[name.Key]
-		why := "it doesn't exist, and no deletion of it was found"
+		why := reason.Of(reason.NoDeletion)
 		switch {
 		case name.Key == "":
-			why = "no deletion of it was found, and its type is unknown or belongs to an aggregated API server"
+			why = reason.Of(reason.NoDeletionOfType)
 		case deletedAt(&kv) != nil:
-			why = reasonStuck
+			why = reason.Of(reason.Stuck)
 		case exists:
 			continue
 		}

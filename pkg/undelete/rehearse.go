@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // rehearsePlan tries the objects of a plan in a server-side dry run, and returns those that the API server refuses. It adds
@@ -35,7 +36,7 @@ func (a API) rehearsePlan(ctx context.Context, plan *Plan) (refused []Left, err 
 		switch err := a.rehearse(ctx, o); {
 		case err == nil, apierrors.IsAlreadyExists(err):
 		case errors.As(err, &answer), meta.IsNoMatchError(err):
-			refused = append(refused, Left{Object: o, Reason: err.Error()})
+			refused = append(refused, Left{Object: o, Reason: reason.Of(reason.Refused, err.Error())})
 			plan.Notes = addNote(plan.Notes, o, "the API server refused this in a dry run: "+err.Error())
 		default:
 			return nil, fmt.Errorf("try %s in a dry run: %w", o, err)

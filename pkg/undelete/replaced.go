@@ -11,12 +11,13 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // judgeReplaced is judge for an object whose key has another one now. A claim's data may still be on its old volume.
 func (w *world) judgeReplaced(ctx context.Context, o *Object, now past.KeyValue) (*Left, error) {
 	left := o.replaced(now, w.target.Object == o.Object)
-	if o.Group != "" || o.Resource != claimType || left.loss == reasonReplacedSealed {
+	if o.Group != "" || o.Resource != claimType || left.Reason.Code == reason.ReplacedEncrypted {
 		return &left, nil
 	}
 	claim, err := registry.Decode(o.stored.Value)
@@ -27,14 +28,14 @@ func (w *world) judgeReplaced(ctx context.Context, o *Object, now past.KeyValue)
 		if successor, err := registry.Decode(now.Value); err != nil || !isBound(claim) || isBound(successor) {
 			return &left, err
 		}
-		left.Differs, left.loss = append(left.Differs, ".status.phase"), reasonReplaced // it names the volume, and doesn't get it
+		left.Differs, left.Reason = append(left.Differs, ".status.phase"), reason.Of(reason.Replaced) // it names the volume, and doesn't get it
 	}
 	volume, _, _ := unstructured.NestedString(claim.Object, "spec", "volumeName")
 	switch obstacle, err := w.judgeClaim(ctx, o, claim); {
 	case err != nil:
 		return nil, err
 	case obstacle != nil && !obstacle.newUID:
-		o.Risk = obstacle.Reason
+		o.Risk = obstacle.Reason.String()
 	case volume != "" && o.Risk == "":
 		left.Volume = volume
 	}
@@ -49,7 +50,7 @@ func isBound(claim *unstructured.Unstructured) bool {
 // replaced says how an object differs from the one that has its key now. It counts as missing, unless the new one says the
 // same, or Kubernetes has made it. A Service's new address counts only if the user has named just that Service.
 func (o *Object) replaced(now past.KeyValue, named bool) Left {
-	left := Left{Object: *o, Reason: existsAgain}
+	left := Left{Object: *o, Reason: reason.Of(reason.ExistsAgain)}
 	after, afterErr := registry.Decode(now.Value)
 	byHand := afterErr == nil && len(after.GetOwnerReferences()) == 0
 	made := o.meta != nil && metav1.GetControllerOf(o.meta) != nil && !o.holdsData() && !byHand
@@ -59,7 +60,7 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 	}
 	before, beforeErr := registry.Decode(o.stored.Value)
 	if beforeErr != nil || afterErr != nil {
-		left.loss = reasonReplacedSealed
+		left.Reason = reason.Of(reason.ReplacedEncrypted)
 		return left
 	}
 	if o.Group == "" && after.GetKind() == "Node" { // what describes the machine as it is now is no loss
@@ -87,7 +88,7 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 		left.Differs = append(left.Differs, field.Path)
 	}
 	if slices.Sort(left.Differs); len(left.Differs) > 0 {
-		left.loss = reasonReplaced
+		left.Reason = reason.Of(reason.Replaced)
 	}
 	return left
 }

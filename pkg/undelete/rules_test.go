@@ -146,7 +146,7 @@ func TestHarmfulMeanwhile(t *testing.T) {
 	c.put("services/specs/other/x", &corev1.Service{ObjectMeta: metaOf("other", "x"), Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{NodePort: 30080}}}})
 	c.delete("persistentvolumeclaims/other/data")
 	for path, done := range map[string]Outcome{"services/specs/shop/web": c.run(plan), "persistentvolumes/disk": c.run(volume)} {
-		if c.now()[path] != "" || len(done.Conflict) != 1 || done.Conflict[0].Reason == "" {
+		if c.now()[path] != "" || len(done.Conflict) != 1 || done.Conflict[0].Reason.Code == 0 {
 			t.Errorf("%s: %+v", path, done)
 		}
 	}

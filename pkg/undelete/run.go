@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -52,7 +53,7 @@ func Run(ctx context.Context, plan *Plan) (*Result, error) {
 	done := *cmp.Or(result.Outcome, &Outcome{})
 	result.Missing = plan.StillDeleted(done)
 	for _, o := range result.DeletedAgain {
-		result.Missing = append(result.Missing, Left{Object: o, Reason: "it was deleted again"})
+		result.Missing = append(result.Missing, Left{Object: o, Reason: reason.Of(reason.DeletedAgain)})
 	}
 	u.incomplete = len(result.Missing) > 0
 	switch {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // Selector selects objects of one type, by their labels or by their names.
@@ -84,11 +85,11 @@ func (k *keptObjects) leaveUnknown(ctx context.Context, now past.Source, chosen 
 		left := Left{Object: Object{Object: o}}
 		switch kv, exists := exist[key]; {
 		case !exists && chosen.begun[key]:
-			left.Reason = reasonTooLate
+			left.Reason = reason.Of(reason.BeganBeforeHistory)
 		case !exists, !chosen.begun[key] && deletedAt(&kv) != nil:
-			left.Reason = reasonSealedLabels
+			left.Reason = reason.Of(reason.EncryptedLabels)
 		case deletedAt(&kv) != nil:
-			left.Reason = reasonStuck
+			left.Reason = reason.Of(reason.Stuck)
 		default:
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // deployment creates a labeled Deployment and its dependents.
@@ -90,7 +91,7 @@ func TestSelected(t *testing.T) {
 			t.Errorf("%s: there %t, want %t", path, there, back)
 		}
 	}
-	if now[replaced[0]] != c.stored[replaced[0]] || len(plan.Left) == 0 || plan.Left[0].Reason != "it exists again" {
+	if now[replaced[0]] != c.stored[replaced[0]] || len(plan.Left) == 0 || plan.Left[0].Reason.Code != reason.Replaced {
 		t.Errorf("left out: %+v", plan.Left)
 	}
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // merge adds the objects of a later plan, so that [Plan.missingOnServer] checks them too, and those that it finds still being deleted
@@ -20,7 +21,7 @@ import (
 func (p *Plan) merge(other *Plan) {
 	for _, left := range other.Left {
 		isKnown := func(known Left) bool { return known.Object.Object == left.Object.Object }
-		if (left.Reason == stillGoing || left.Reason == reasonSealedOwner) && !slices.ContainsFunc(p.Left, isKnown) {
+		if (left.Reason.IsTerminating() || left.Reason.Code == reason.EncryptedOwner) && !slices.ContainsFunc(p.Left, isKnown) {
 			p.Left = append(p.Left, left)
 		}
 	}

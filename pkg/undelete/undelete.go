@@ -1,7 +1,6 @@
 package undelete
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 const (
@@ -115,26 +115,19 @@ func (o Object) holdsOthers() bool {
 // Left is an object that is not written back, and why.
 type Left struct {
 	Object
-	Reason string `json:"reason"`
+	Reason reason.Reason `json:"reason"`
 	// Differs has the paths of the fields in which the object that has its name now differs. For a claim, Volume is the
 	// volume that still has its data.
 	Differs []string `json:"differs,omitempty"`
 	Volume  string   `json:"volume,omitempty"`
 
-	rebuilt bool   // Kubernetes recreates it automatically
-	newUID  bool   // the API server can create it, with another UID
-	over    bool   // its life had ended anyway
-	refused bool   // by the API server, which may accept it later
-	loss    string // if it says more than Reason: why the object is missing
+	newUID bool // the API server can create it, with another UID
 }
-
-// existsAgain means that someone created an object with the same name.
-const existsAgain = "it exists again"
 
 // IsMadeAgain reports whether an equal object has its name now, or one that its controller has made. A ServiceAccount doesn't
 // count: that of a new namespace is not compared, and may lack its pull secrets.
 func (l Left) IsMadeAgain() bool {
-	return l.Reason == existsAgain && l.loss == "" && l.Resource != "serviceaccounts"
+	return l.Reason.Code == reason.ExistsAgain && l.Resource != "serviceaccounts"
 }
 
 // Plan is what would be written back. It holds the objects' values in memory, so it can still run if etcd is compacted
@@ -197,12 +190,8 @@ func (w *world) decide(ctx context.Context, p *Plan) error {
 // StillDeleted returns what doesn't exist after the write, or exists with other content. Of the objects that the
 // user hasn't named, it leaves out those that would be gone without the deletion too.
 func (p *Plan) StillDeleted(done Outcome) []Left {
-	all := slices.Concat(p.Left, done.Conflict)
-	for i, left := range all {
-		all[i].Reason = cmp.Or(left.loss, left.Reason)
-	}
-	return slices.DeleteFunc(all, func(left Left) bool {
-		return left.Reason == existsAgain || left.over && !p.Target.Is(left.Object.Object)
+	return slices.DeleteFunc(slices.Concat(p.Left, done.Conflict), func(left Left) bool {
+		return left.Reason.Code == reason.ExistsAgain || left.Reason.IsOver() && !p.Target.Is(left.Object.Object)
 	})
 }
 

@@ -334,7 +334,7 @@ func TestDefinition(t *testing.T) {
 			t.Errorf("%s: there %t, want %t", path, there, back)
 		}
 	}
-	if len(plan.Left) != 1 || !strings.Contains(plan.Left[0].Reason, "version v1alpha1") {
+	if len(plan.Left) != 1 || !strings.Contains(plan.Left[0].Reason.String(), "version v1alpha1") {
 		t.Errorf("left out: %+v", plan.Left)
 	}
 }
@@ -487,7 +487,7 @@ func TestLeft(t *testing.T) {
 			switch {
 			case test.reason == "" && (len(plan.Objects) != 1 || len(left) != 0):
 				t.Errorf("it stays out: %+v", left)
-			case test.reason != "" && (len(plan.Objects) != 0 || len(left) != 1 || !strings.HasPrefix(left[0].Reason, test.reason)):
+			case test.reason != "" && (len(plan.Objects) != 0 || len(left) != 1 || !strings.HasPrefix(left[0].Reason.String(), test.reason)):
 				t.Errorf("got %d objects, and left out: %+v", len(plan.Objects), left)
 			}
 		})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // world is what was deleted between two revisions, and what is there now.
@@ -241,7 +242,7 @@ func (w *world) leaveOpenShift(ctx context.Context, plan *Plan) error {
 		}
 		o := Object{stored: lost}
 		o.Object, _ = registry.ParseKey([]byte(lost.Key))
-		plan.Left = append(plan.Left, Left{Object: o, Reason: "only Kubernetes' own objects can be brought back, not those of OpenShift's API server: create it again"})
+		plan.Left = append(plan.Left, Left{Object: o, Reason: reason.Of(reason.OpenShift)})
 	}
 	return nil
 }

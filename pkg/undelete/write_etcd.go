@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // Limits of one transaction. etcd's defaults are 128 operations and 1.5 MiB.
@@ -221,7 +222,7 @@ func (d *Outcome) write(ctx context.Context, client Etcd, target Target, objects
 	missing = slices.DeleteFunc(missing, func(o Object) bool {
 		address := d.takenFrom(o)
 		if address != "" {
-			d.Conflict = append(d.Conflict, Left{Object: o, Reason: "its IP " + address + " belongs to another Service now"})
+			d.Conflict = append(d.Conflict, Left{Object: o, Reason: reason.Of(reason.AddressTaken, "IP "+address, "another Service")})
 		}
 		return address != ""
 	})

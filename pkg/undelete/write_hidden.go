@@ -19,6 +19,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -175,7 +176,7 @@ func (c *copying) create(ctx context.Context, plan *Plan) error {
 
 // wantsAnotherTry asks whether to send again what the API server has refused, and then forgets that it was tried.
 func (c *copying) wantsAnotherTry(ctx context.Context) bool {
-	isRefused := func(left Left) bool { return left.refused }
+	isRefused := func(left Left) bool { return left.Reason.Code == reason.Refused }
 	refused := slices.DeleteFunc(slices.Clone(c.done.Conflict), func(left Left) bool { return !isRefused(left) })
 	if len(refused) == 0 || c.User.TryAgain == nil || !c.User.TryAgain(ctx, refused) {
 		return false

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // This part of the package does for copied definitions what [deletedBefore] does for a plan. The API server shows their objects
@@ -42,7 +43,7 @@ func (c *copying) leaveEarlier(ctx context.Context, definitions []Object) {
 	}
 	for _, o := range slices.Concat(found...) {
 		if !plan.dealsWith(o.Object) {
-			plan.Left = append(plan.Left, Left{Object: o, Reason: reasonBeforeDefinition})
+			plan.Left = append(plan.Left, Left{Object: o, Reason: reason.Of(reason.BeforeDefinition)})
 		}
 	}
 }

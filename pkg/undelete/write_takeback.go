@@ -13,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // afterInterrupt is how long an interrupted run goes on to take back what the API server can't read.
@@ -65,14 +66,14 @@ func (r *writeRun) readBack(ctx context.Context, done *Outcome) (found bool, err
 	isRemoved := namesOf(removed)
 	for _, o := range unreadable {
 		if isRemoved[o.Object] && o.Stored().Encrypted != nil && len(dependents) == 0 { // we have its old key
-			copies, r.Plan.NewUID = append(copies, o), append(r.Plan.NewUID, Left{Object: o, Reason: reasonUnreadable})
+			copies, r.Plan.NewUID = append(copies, o), append(r.Plan.NewUID, Left{Object: o, Reason: reason.Of(reason.Unreadable)})
 		} else {
-			r.Plan.Left = append(r.Plan.Left, Left{Object: o, Reason: reasonUnreadable})
+			r.Plan.Left = append(r.Plan.Left, Left{Object: o, Reason: reason.Of(reason.Unreadable)})
 		}
 	}
 	for _, o := range dependents {
 		if isRemoved[o.Object] {
-			r.Plan.Left = append(r.Plan.Left, Left{Object: o, Reason: reasonNeedsUnreadable})
+			r.Plan.Left = append(r.Plan.Left, Left{Object: o, Reason: reason.Of(reason.NeedsUnreadable)})
 		}
 	}
 	left := namesOf(slices.Concat(unreadable, removed))

@@ -263,7 +263,9 @@ func TestWholeAccident(t *testing.T) {
 	out, _ := s.run(0, strings.Fields("undelete --since 1m -o json"+atOnce)...)
 	s.want(true, application...)
 	s.want(false, "pods/shop/web-1-a", "jobs/default/done", "replicasets/default/old")
-	var done undelete.Result
+	var done struct {
+		Plan struct{ Objects []undelete.Object }
+	}
 	if err := json.Unmarshal([]byte(out), &done); err != nil {
 		t.Fatal(err)
 	}

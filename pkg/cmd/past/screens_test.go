@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 func beforeNoon(seconds int) time.Time {
@@ -110,20 +111,20 @@ func TestUndeleteScreens(t *testing.T) {
 	done := undelete.Result{Plan: plan, Verdict: undelete.OK, Outcome: &undelete.Outcome{Written: 5, Took: 1200 * time.Millisecond}}
 	clitest.Screen(t, "undelete", func(s *render.Screen) { viewUndeletion(s, done) })
 	done.Verdict = undelete.Incomplete
-	done.Missing = []undelete.Left{{Object: undelete.Object{Object: inShop("persistentvolumeclaims", "data")}, Reason: "its volume pv-1 no longer exists"}}
+	done.Missing = []undelete.Left{{Object: undelete.Object{Object: inShop("persistentvolumeclaims", "data")}, Reason: reason.Of(reason.VolumeGone, "pv-1")}}
 	clitest.Screen(t, "undelete-incomplete", func(s *render.Screen) { viewUndeletion(s, done) })
 }
 
 func TestWhatAControllerMadeBeforeItsCopyIsNoWarning(t *testing.T) {
 	web := undelete.NewTarget("/registry", "apps", inShop("deployments", "web"))
-	left := func(resource, name, reason string) undelete.Left {
-		return undelete.Left{Object: undelete.Object{Object: inShop(resource, name)}, Reason: reason}
+	left := func(resource, name string, why reason.Code) undelete.Left {
+		return undelete.Left{Object: undelete.Object{Object: inShop(resource, name)}, Reason: reason.Of(why)}
 	}
 	done := undelete.Result{
 		Plan: &undelete.Plan{Target: web, ByAPIServer: true}, Verdict: undelete.OK,
 		Outcome: &undelete.Outcome{Written: 3, Took: time.Second, Conflict: []undelete.Left{
-			left("replicasets", "web-3", "it exists again"), left("jobs", "migrate", "it had finished, and would run again"),
-			left("serviceaccounts", "default", "it exists again"),
+			left("replicasets", "web-3", reason.ExistsAgain), left("jobs", "migrate", reason.JobFinished),
+			left("serviceaccounts", "default", reason.ExistsAgain),
 		}},
 	}
 	clitest.Screen(t, "undelete-copies", func(s *render.Screen) { viewUndeletion(s, done) })

@@ -68,7 +68,7 @@ func (o *undeleteOptions) tryAgain(ctx context.Context, refused []undelete.Left)
 	err := o.aside(func(s *render.Screen) {
 		var texts []string
 		for _, left := range refused {
-			texts = append(texts, left.String()+" was refused: "+left.Reason)
+			texts = append(texts, left.String()+" was refused: "+left.Reason.String())
 		}
 		for _, text := range firstOf(s, texts) {
 			s.Finding(render.Bad, "", text)

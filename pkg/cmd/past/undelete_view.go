@@ -73,12 +73,12 @@ func viewUndeleted(s *render.Screen, done undelete.Result) {
 		if done.Plan.ByAPIServer && left.IsMadeAgain() && !s.Wide { // it is as good as a copy, such as a Deployment's new ReplicaSet
 			continue
 		}
-		alone = append(alone, left.String()+" was left alone: "+left.Reason)
+		alone = append(alone, left.String()+" was left alone: "+left.Reason.String())
 		named[left.Object.Object] = true
 	}
 	for _, left := range done.Missing {
 		if !named[left.Object.Object] {
-			missing = append(missing, left.String()+" is missing: "+left.Reason)
+			missing = append(missing, left.String()+" is missing: "+left.Reason.String())
 			named[left.Object.Object] = true
 		}
 	}
@@ -131,14 +131,10 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 	viewReturning(s, plan)
 	var copies, lost, notes []string
 	for _, left := range plan.NewUID {
-		copies = append(copies, left.String()+": "+left.Reason)
-	}
-	losses := map[registry.Object]string{} // these reasons say more
-	for _, left := range plan.StillDeleted(undelete.Outcome{}) {
-		losses[left.Object.Object] = left.Reason
+		copies = append(copies, left.String()+": "+left.Reason.String())
 	}
 	for _, left := range plan.Left {
-		lost = append(lost, left.String()+": "+cmp.Or(losses[left.Object.Object], left.Reason)+details(left))
+		lost = append(lost, left.String()+": "+left.Reason.String()+details(left))
 	}
 	for _, note := range plan.Notes {
 		names := nameAll(note.Objects)
