@@ -46,7 +46,7 @@ func (w *heldDeletion) blockers(ctx context.Context, live past.Source, going []p
 		}
 		o, _ := w.target.parse(kv.Key)
 		if !awaited(o, kv.Key) {
-			if w.held[kv.Key] && hasCondition(kv.Value, "Available", "False") {
+			if w.readAt[kv.Key] > 0 && hasCondition(kv.Value, "Available", "False") {
 				found = append(found, Blocker{Object: o, now: kv})
 			}
 			continue
@@ -90,10 +90,8 @@ func hasCondition(value []byte, kind, status string) bool {
 
 // describe says why one of the target's objects is still there.
 func (w *heldDeletion) describe(kv past.KeyValue) string {
-	if object, _ := w.target.parse(kv.Key); w.target.several() {
-		return object.String() + ": " + blocking(kv.Value)
-	}
-	return blocking(kv.Value)
+	object, _ := w.target.parse(kv.Key)
+	return object.String() + ": " + blocking(kv.Value)
 }
 
 // unblock removes blockers, if that loses nothing and the user agrees.

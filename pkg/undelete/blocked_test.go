@@ -2,6 +2,7 @@ package undelete
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,13 +44,8 @@ func (c *cluster) deletingWidgets() {
 func TestPlanAheadOfADeletion(t *testing.T) {
 	c := newCluster(t)
 	c.deletingWidgets()
-	ahead, err := awaitAhead(t.Context(), past.Live{Client: c.client}, widgets, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	plan, err := c.planAfter(ahead, widgets)
-	if err != nil || !slices.Equal(names(plan.Objects), []string{"widgets.example.com", "one", "data"}) {
-		t.Errorf("%+v, %v", plan, err)
+	if plan := c.hold(widgets).shown; !slices.Equal(names(plan.Objects), []string{"widgets.example.com", "one", "data"}) {
+		t.Errorf("%+v", plan)
 	}
 }
 
@@ -63,8 +59,9 @@ func TestFinalizerWithoutItsOperator(t *testing.T) {
 	c.deletingWidgets()
 	live := past.Live{Client: c.client}
 	var steps []string
-	waited, err := awaitDeletion(c.Context(), live, widgets, waitOptions{
-		Agree: func() error { return nil }, Remove: live.Remove,
+	waited := c.hold(widgets)
+	err := waited.wait(c.Context(), waitOptions{
+		Remove:      live.Remove,
 		Unprotected: func(volumes []string) { steps = append(steps, volumes...) },
 		Blocked: func(blockers []Blocker) bool {
 			steps = append(steps, fmt.Sprint(len(blockers), blockers[0].Finalizers))
@@ -84,7 +81,7 @@ func TestFinalizerWithoutItsOperator(t *testing.T) {
 	if err != nil || !slices.Equal(steps, []string{"disk", "retained", "1 [example.com/cleanup]"}) {
 		t.Fatalf("%q, %v", steps, err)
 	}
-	plan, err := c.planAfter(waited, widgets)
+	plan, err := c.planAfter(waited)
 	if err != nil || !slices.Equal(names(plan.Objects), []string{"widgets.example.com", "one", "data"}) {
 		t.Errorf("%+v, %v", plan, err)
 	}
@@ -100,8 +97,8 @@ func TestForegroundDeletionThatWaitsForAnObjectElsewhere(t *testing.T) {
 	namespace.DeletionTimestamp, namespace.Finalizers = new(metav1.Now()), []string{metav1.FinalizerDeleteDependents}
 	c.put("namespaces/shop", namespace)
 	c.putValue("clusterroles/a", fmt.Sprintf(role, deleting))
-	live, said := past.Live{Client: c.client}, ""
-	_, err := awaitDeletion(c.Context(), live, shop, waitOptions{Agree: func() error { return nil }, Say: func(text string) {
+	said := ""
+	err := c.hold(shop).wait(c.Context(), waitOptions{Say: func(text string) {
 		if strings.HasPrefix(text, "still waiting") {
 			said = text
 			c.delete("namespaces/shop")
@@ -123,8 +120,9 @@ func TestAPIServiceThatDoesNotAnswer(t *testing.T) {
 	namespace.Status.Conditions = []corev1.NamespaceCondition{{Type: corev1.NamespaceDeletionDiscoveryFailure, Status: corev1.ConditionTrue, Message: "Discovery failed"}}
 	c.put("namespaces/shop", namespace)
 	live, said := past.Live{Client: c.client}, ""
-	waited, err := awaitDeletion(c.Context(), live, shop, waitOptions{
-		Agree: func() error { return nil }, Remove: live.Remove, Say: func(text string) { said += text },
+	waited := c.hold(shop)
+	err := waited.wait(c.Context(), waitOptions{
+		Remove: live.Remove, Say: func(text string) { said += text },
 		Blocked: func([]Blocker) bool {
 			c.delete("namespaces/shop")
 			return true
@@ -133,7 +131,7 @@ func TestAPIServiceThatDoesNotAnswer(t *testing.T) {
 	if err != nil || !strings.Contains(said, "kubectl delete apiservice/dead") {
 		t.Fatalf("%s, %v", said, err)
 	}
-	plan, err := c.planAfter(waited, shop)
+	plan, err := c.planAfter(waited)
 	if err != nil || !slices.Equal(names(plan.Objects), []string{"shop", "dead"}) {
 		t.Errorf("%+v, %v", plan, err)
 	}
@@ -149,9 +147,10 @@ func TestVolumeStaysProtectedUntilItsClaimIsBack(t *testing.T) {
 	}).CoreV1().PersistentVolumes()
 	waiting, giveUp := context.WithCancel(t.Context())
 	defer giveUp()
-	wait := waitOptions{Volumes: volumes, Agree: func() error { return nil }, Say: func(string) { giveUp() }, Step: func(string) { giveUp() }}
-	waited, err := awaitDeletion(waiting, past.Live{Client: c.client}, widgets, wait)
-	if waited == nil {
+	wait := waitOptions{Volumes: volumes, Say: func(string) { giveUp() }, Step: func(string) { giveUp() }}
+	waited := c.hold(widgets)
+	err := waited.wait(waiting, wait)
+	if !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
 	wantRetained := func(state string, want ...string) {

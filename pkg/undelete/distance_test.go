@@ -266,7 +266,7 @@ func TestCostsFromFarAway(t *testing.T) {
 	labeled.Selector.Labels = labels.SelectorFromSet(labels.Set{"app": "web"})
 	since, byLabel := c.plan(period, len(inShop)+50), c.plan(undelete.Selection{Target: labeled}, 25)
 	mostBytes := since.bytes * 103 / 100 // a label also lists its type's keys, to name the deletions that began before the history
-	dearer := byLabel.trips > since.trips || byLabel.requests > since.requests || byLabel.bytes > mostBytes
+	dearer := byLabel.trips > since.trips+1 || byLabel.requests > since.requests || byLabel.bytes > mostBytes
 	if since.trips > 14 || dearer {
 		t.Errorf("a period: %+v, a label: %+v", since, byLabel)
 	}

@@ -19,12 +19,11 @@
 // # The way of an undelete
 //
 //  1. Is this the etcd of the kubeconfig's cluster? The answer chooses the mode of the write: mode.go.
-//  2. What was deleted? For one object, two revisions are compared: prepare_one.go and find.go. For a selector, the history is
-//     read once: select.go and writes.go. For a period or several types, it becomes a log that knows which deletion followed
-//     from which: prepare_several.go and accident_*.go. The values are then in memory (kept.go), because etcd may forget them.
+//  2. What was deleted? Package history reads one log, and names, labels, manifests and periods only filter it: find.go. The
+//     values are then in memory (kept.go), because etcd may forget them.
 //  3. What may come back? judge.go decides for each object, and gives a reason for each that stays deleted.
-//  4. A deletion that has not ended is cancelled (cancel.go), or waited for (prepare_wait.go and terminating.go). That wait is
-//     the only part of [Prepare] that changes the cluster, and the user is asked first.
+//  4. A deletion that has not ended is cancelled (cancel.go), or waited for (wait.go and terminating.go). [Prepare] changes
+//     nothing: it plans as if that deletion had ended, and the wait is the first step of [Run].
 //  5. [Run] writes owners first, and ahead of Kubernetes' garbage collector. It takes back what the API server can't read, and
 //     then checks that the objects stay: write_*.go.
 //

@@ -8,17 +8,19 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // justAfter is how long after its owner the garbage collector has usually deleted an object. perObject is added.
 const justAfter = 30 * time.Second
+
+// near is how many revisions of etcd stand for justAfter, where no Lease shows the time.
+const near = 1000
 
 const (
 	noteGuessed = "encrypted, so the owner is not known; comes back because it was deleted together with the others"
@@ -52,14 +54,14 @@ func (w *world) leaveOwnedByEncrypted(plan *Plan) {
 
 // hasEncryptedOwner reports whether one of the owners comes back with a UID that can't be read.
 func (w *world) hasEncryptedOwner(namespace string, owners []metav1.OwnerReference) bool {
-	return slices.ContainsFunc(ownerNames(namespace, owners), func(name registry.Object) bool { return w.back[name] != nil && w.back[name].meta == nil })
+	return slices.ContainsFunc(history.OwnerNames(namespace, owners), func(name registry.Object) bool { return w.back[name] != nil && w.back[name].meta == nil })
 }
 
 // identify gives an encrypted object the UID by which its dependents know it, if it had its name when they were written.
 func (w *world) identify(objects []*Object) {
 	for _, o := range objects {
 		for _, reference := range o.owners() {
-			for _, name := range ownerNames(o.Namespace, []metav1.OwnerReference{reference}) {
+			for _, name := range history.OwnerNames(o.Namespace, []metav1.OwnerReference{reference}) {
 				if owner := w.back[name]; owner != nil && owner.opaque() && owner.UID == "" && owner.stored.CreateRevision < o.stored.ModRevision {
 					owner.UID, w.uids[reference.UID] = reference.UID, true
 				}
@@ -92,21 +94,6 @@ func (w *world) adoptMarked(ctx context.Context) error {
 	return nil
 }
 
-// ownerNames returns the objects that the owner references of an object in a namespace may mean, as
-// [registry.ParseKey] returns them. It guesses their resources from their kinds.
-func ownerNames(namespace string, owners []metav1.OwnerReference) (names []registry.Object) {
-	for _, owner := range owners {
-		resource, _ := meta.UnsafeGuessKindToResource(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
-		for _, in := range []string{namespace, ""} {
-			key := registry.Key("/registry", resource.Group, registry.Object{Resource: resource.Resource, Namespace: in, Name: owner.Name})
-			if name, ok := registry.ParseKey([]byte(key)); ok {
-				names = append(names, name)
-			}
-		}
-	}
-	return names
-}
-
 // guess chooses the encrypted objects that probably belonged to the target: they were deleted just after it, in a
 // namespace where it has a likely owner. It returns the others of those namespaces. If their time is unknown, or the owner
 // is possible but not likely, the plan leaves them instead, except for the records of Helm, which have no owner.
@@ -122,8 +109,8 @@ func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err err
 	if len(candidates) == 0 {
 		return nil, nil
 	}
-	history := past.Earlier(w.source)
-	periods, err := w.deletions(ctx, history, len(found)+len(candidates))
+	earlier := past.Earlier(w.source)
+	periods, err := w.deletions(ctx, earlier, len(found)+len(candidates))
 	if err != nil {
 		return nil, err
 	}
@@ -132,13 +119,13 @@ func (w *world) guess(ctx context.Context, plan *Plan) (others []Object, err err
 		for i, o := range candidates {
 			queries[i] = past.Version{Key: o.stored.Key, Revision: periods[0].end}.First()
 		}
-		history, err = past.Prefetch(ctx, history, queries)
+		earlier, err = past.Prefetch(ctx, earlier, queries)
 		if err != nil {
 			return nil, err
 		}
 	}
 	for _, o := range candidates {
-		together, err := wentDuring(ctx, history, o.stored.KeyValue, periods)
+		together, err := wentDuring(ctx, earlier, o.stored.KeyValue, periods)
 		if err != nil && !errors.Is(err, past.ErrForgotten) {
 			return nil, err
 		}
@@ -170,18 +157,18 @@ func (p places) have(o *Object) bool { return p[o.Namespace] || p[""] }
 type period struct{ before, end int64 }
 
 // wentDuring reports whether a key was removed in one of the periods. It is known to have existed before the first.
-func wentDuring(ctx context.Context, history past.Source, kv past.KeyValue, periods []period) (bool, error) {
+func wentDuring(ctx context.Context, earlier past.Source, kv past.KeyValue, periods []period) (bool, error) {
 	for i, p := range periods {
 		if i < len(periods)-1 && kv.CreateRevision > p.end {
 			continue
 		}
-		switch there, err := past.Get(ctx, history, kv.Key, p.end); {
+		switch there, err := past.Get(ctx, earlier, kv.Key, p.end); {
 		case err != nil:
 			return false, err
 		case there == nil && i == 0:
 			return true, nil
 		case there == nil:
-			there, err = past.Get(ctx, history, kv.Key, p.before)
+			there, err = past.Get(ctx, earlier, kv.Key, p.before)
 			return there != nil, err
 		}
 	}
@@ -190,13 +177,13 @@ func wentDuring(ctx context.Context, history past.Source, kv past.KeyValue, peri
 
 // deletions returns the periods in which the target's objects were deleted, each up to the revision by which the garbage
 // collector has deleted this many more. There is none if history doesn't have the target's deletion.
-func (w *world) deletions(ctx context.Context, history past.Source, objects int) (periods []period, err error) {
-	floor, head, err := history.Bounds(ctx)
+func (w *world) deletions(ctx context.Context, earlier past.Source, objects int) (periods []period, err error) {
+	floor, head, err := earlier.Bounds(ctx)
 	if err != nil {
 		return nil, err
 	}
 	gone, begun := map[registry.Object]bool{}, map[registry.Object]int64{}
-	for change, err := range history.Changes(ctx, w.target.key, max(w.then, floor)+1, head) {
+	for change, err := range earlier.Changes(ctx, w.target.key, max(w.then, floor)+1, head) {
 		if err != nil {
 			return nil, err
 		}
@@ -218,7 +205,7 @@ func (w *world) deletions(ctx context.Context, history past.Source, objects int)
 		return []period{{w.then, head}}, nil
 	}
 	for i, p := range periods {
-		if periods[i].end, err = collectedBy(ctx, history, w.target.prefix, p.end, head, objects); err != nil {
+		if periods[i].end, err = collectedBy(ctx, earlier, w.target.prefix, p.end, head, objects); err != nil {
 			return nil, err
 		}
 	}
@@ -226,9 +213,9 @@ func (w *world) deletions(ctx context.Context, history past.Source, objects int)
 }
 
 // collectedBy returns the revision by which the garbage collector has deleted this many objects whose owner is gone.
-func collectedBy(ctx context.Context, history past.Source, prefix string, gone, head int64, objects int) (int64, error) {
+func collectedBy(ctx context.Context, earlier past.Source, prefix string, gone, head int64, objects int) (int64, error) {
 	var at time.Time
-	clock, err := past.FindClock(ctx, history, prefix)
+	clock, err := past.FindClock(ctx, earlier, prefix)
 	if err == nil {
 		at, err = clock.TimeOf(ctx, gone)
 	}

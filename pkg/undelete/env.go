@@ -64,10 +64,7 @@ type User struct {
 	// Checking is called when the objects are written, and their check begins.
 	Checking func()
 
-	// AgreeToWait returns an error unless the user wants to wait until a deletion has ended. protects means that the reclaim
-	// policy of its volumes is changed first.
-	AgreeToWait func(ctx context.Context, going Target, protects bool) error
-	// AgreeToRemove reports whether what blocks that deletion may be removed from etcd.
+	// AgreeToRemove reports whether what blocks a deletion may be removed from etcd.
 	AgreeToRemove func(context.Context, []Blocker) bool
 	// Include reports whether objects that were deleted just before the target come back too. It is nil if nobody is asked.
 	Include func(ctx context.Context, target Target, earlier []Object) (bool, error)

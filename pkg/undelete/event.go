@@ -22,7 +22,7 @@ func (p *Plan) recordEvent(ctx context.Context, events coreclient.EventsGetter, 
 	}
 	kind := ""
 	for _, o := range p.Objects {
-		if p.Target.Is(o.Object) && !p.Target.several() {
+		if p.Target.Object == o.Object {
 			kind = o.Kind
 		}
 	}

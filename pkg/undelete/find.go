@@ -5,140 +5,252 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
-// moment is a revision at which some of a target's objects are read.
-type moment struct {
-	target   Target
-	revision int64
-	ended    []string // the keys whose deletion is known to have ended, perhaps because it was cancelled
-	// lost returns what [world.read] would find. It is nil unless the history was read.
-	lost func() []*Object
-}
+// This file finds the deletions that the user means. The selection only decides which part of the history is read, and becomes
+// a filter on it.
 
-// findKept reads a target into memory, with everything that belongs to it and that the running etcd has lost. For one
-// object or one revision, it compares two revisions, and needs none of the changes in between.
-//
-// The objects are as they were at a revision. If that is 0, each is as it was before its most recent deletion. then has
-// the earlier revisions, and can be the same source as now.
-func findKept(ctx context.Context, then, now past.Source, target Target, revision int64) (keptObjects, error) {
-	k, moments, err := locate(ctx, then, now, target, revision)
+// find reads the deletions, and makes the first plan.
+func (u *undeleter) find(ctx context.Context) (plan *Plan, err error) {
+	searches, named := u.searches(), u.Spec.NamesBackup()
+	if searches && !named {
+		if plan, err := u.planStuck(ctx); plan != nil || err != nil {
+			return plan, err
+		}
+	}
+	_, err = u.openLog(ctx, func() (err error) {
+		plan, err = u.planChoice(ctx)
+		return err
+	})
+	tooLate := errors.Is(err, past.ErrNotDeleted) || err == nil && plan.leaves(u.Target.Object, reason.BeganEarlier)
+	if searches && named && tooLate { // the backup lacks the start of the deletion too
+		if plan, err := u.planStuck(ctx); plan != nil || err != nil {
+			return plan, err
+		}
+	}
 	if err != nil {
-		return keptObjects{}, err
+		return nil, u.explain(ctx, err)
 	}
-	return k.read(ctx, now, moments)
+	return plan, u.checkOverwritten(ctx, plan)
 }
 
-// locate is the first half of findKept. It finds the moments, the oldest first.
-func locate(ctx context.Context, then, now past.Source, target Target, revision int64) (keptObjects, []moment, error) {
-	k := keptObjects{Target: target, Then: then, At: revision, readAt: map[string]int64{}}
-	find := k.moments
-	if target.Name != "" {
-		find = k.onlyMoment
+// namesOne reports whether the user has named one object, and no period.
+func (u *undeleter) namesOne() bool { return !u.Several && u.Target.Name != "" }
+
+// searches reports whether the history is searched for the last deletion of one object, however long ago that was.
+func (u *undeleter) searches() bool { return u.namesOne() && u.At.IsZero() }
+
+// compares reports whether the objects that the user has named count as deleted at the moment of At.
+func (u *undeleter) compares() bool { return !u.At.IsZero() && !u.lists }
+
+// openLog reads the deletions, and calls use. If etcd has forgotten what that needs, it does both again with an archive.
+func (u *undeleter) openLog(ctx context.Context, use func() error) (*source.Stretch, error) {
+	named := u.Spec.NamesBackup() // a fallback changes that
+	stretch, err := u.openStretch(ctx, func(stretch *source.Stretch) error {
+		err := u.readLog(ctx, stretch)
+		if err == nil {
+			err = use()
+		}
+		return u.sinceWhen(ctx, err)
+	})
+	if err != nil {
+		return nil, err
 	}
-	moments, err := find(ctx, now)
-	return k, moments, err
+	u.closeThen, u.fellBack = stretch.Close, !u.running && !named
+	return stretch, nil
 }
 
-// read is the second half of findKept.
-func (k keptObjects) read(ctx context.Context, now past.Source, moments []moment) (_ keptObjects, err error) {
-	k.Revision, k.Last = moments[0].revision, moments[len(moments)-1].revision
-	if k.Seen == 0 {
-		_, k.Seen, err = now.Bounds(ctx)
-		if err != nil {
-			return keptObjects{}, err
-		}
+// openStretch opens the history. A comparison and a search need only one moment, which may be in a base without changes.
+func (u *undeleter) openStretch(ctx context.Context, read func(*source.Stretch) error) (stretch *source.Stretch, err error) {
+	at := u.At.OrKept()
+	switch {
+	case u.lists:
+		return source.OpenStretch(ctx, u.Spec, u.start().OrKept(), u.Until.Moment, read)
+	case u.searches():
+		at = source.BeforeDeletion(u.Target.key)
+	case !u.compares():
+		return source.OpenStretch(ctx, u.Spec, u.start(), u.Until.Moment, read)
 	}
-	var others []past.KeyValue
-	added := map[past.Version]bool{}
-	for _, m := range slices.Backward(moments) { // the last deletion of a key counts
-		w := &world{source: past.Join(k.Then, now, m.revision), target: m.target, then: m.revision, now: k.Seen}
-		if m.lost != nil {
-			w.lost = m.lost()
-		} else if err := w.read(ctx, m.ended); err != nil {
-			return keptObjects{}, err
-		}
-		for _, o := range w.belong() {
-			k.Values = append(k.Values, o.stored.KeyValue)
-			k.readAt[o.stored.Key] = max(k.readAt[o.stored.Key], m.revision)
-		}
-		for _, kv := range w.mayBelong(k.Target) {
-			if version := (past.Version{Key: kv.Key, Revision: kv.ModRevision}); !added[version] {
-				others, added[version] = append(others, kv), true
-			}
-		}
-	}
-	k.Values = append(k.Values, others...)
-	return k, nil
+	_, err = source.Open(ctx, u.Spec, at, func(state *source.State) error {
+		u.kept = state.Kept
+		_, running := state.Source.(Etcd)
+		stretch = &source.Stretch{State: state, Running: running}
+		return read(stretch)
+	})
+	return stretch, err
 }
 
-// onlyMoment is moments for a target with a name.
-func (k *keptObjects) onlyMoment(ctx context.Context, _ past.Source) ([]moment, error) {
-	m, given := moment{target: k.Target, revision: k.At}, k.At != 0
-	if !given {
-		deletion, err := past.FindDeletion(ctx, k.Then, k.Target.key)
-		if err != nil {
-			return nil, err
-		}
-		m.revision, m.ended = deletion.Whole, []string{k.Target.key}
-		k.At, k.DeletedAt = deletion.Whole, deletedAt(deletion.Last)
-	}
-	there, err := past.Get(ctx, k.Then, k.Target.key, m.revision)
-	if err != nil || there == nil {
-		return nil, cmp.Or(err, fmt.Errorf("%w: it did not exist at revision %d", past.ErrNotDeleted, m.revision))
-	}
-	if _, err := registry.Metadata(there.Value); errors.Is(err, registry.ErrEncrypted) && !given && (Object{Object: k.Target.Object}).holdsOthers() {
-		return nil, fmt.Errorf("%w, so the start of its deletion is unknown: use --at with a time before it", err)
-	}
-	return []moment{m}, nil
-}
-
-// read reads all objects that were deleted, or are being deleted: each may belong to the target through others. It also
-// reads those with the keys in ended. If such a deletion was cancelled, what the object owned may still be missing.
-func (w *world) read(ctx context.Context, ended []string) error {
-	known := map[string]bool{}
-	for lost, err := range past.GoneOrGoing(ctx, w.source, w.target.all(), w.then, w.now, w.target.lasts) {
-		if err != nil {
+// readLog reads the deletions.
+func (u *undeleter) readLog(ctx context.Context, stretch *source.Stretch) (err error) {
+	u.running, u.then, u.revision = stretch.Running, stretch.Source, 0
+	in := history.Input{Then: stretch.Source, Now: u.Etcd, Running: stretch.Running, Prefix: stretch.Prefix, Namespace: u.home()}
+	switch {
+	case u.searches():
+		return u.readAround(ctx, in, stretch.Revision)
+	case u.compares():
+		u.revision = stretch.Revision
+		if err := u.checkExisted(ctx); err != nil {
 			return err
 		}
-		known[lost.Key] = true
-		w.add(lost)
+		u.deletions, err = history.Compare(ctx, in, u.revision)
+		return err
 	}
-	var wanted []past.Version
-	for _, key := range ended {
-		if !known[key] {
-			wanted = append(wanted, past.Version{Key: key, Revision: w.then})
-		}
+	u.filter.Since, u.filter.Until = stretch.First, stretch.Last
+	u.deletions, err = history.Read(ctx, in, stretch.First)
+	if err != nil || stretch.Running {
+		return err
 	}
-	found, err := past.GetAll(ctx, w.source, wanted)
-	for _, kv := range found {
-		if kv != nil {
-			w.add(past.Lost{KeyValue: *kv})
-		}
+	u.filter.Since = min(u.filter.Since, u.deletions.To+1) // all that was deleted after the backup has this revision
+	return nil
+}
+
+// readAround reads the accident in which the one named object was deleted. whole is the last revision before that in a backup,
+// and 0 in the running etcd. If the changes can't be read, it compares that revision with the present.
+func (u *undeleter) readAround(ctx context.Context, in history.Input, whole int64) (err error) {
+	u.revision, u.deletedAt = whole, nil
+	if whole > 0 {
+		err = u.checkExisted(ctx)
+	} else {
+		err = u.findDeletion(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	u.deletions, err = history.Read(ctx, in, u.revision+1)
+	hopeless := errors.Is(err, past.ErrForgotten) || errors.Is(err, history.ErrTooMuch)
+	if err == nil || hopeless || ctx.Err() != nil {
+		return err
+	}
+	u.warnOfEarlier(err)
+	u.deletions, err = history.Compare(ctx, in, u.revision)
+	return err
+}
+
+func (u *undeleter) findDeletion(ctx context.Context) error {
+	deletion, err := past.FindDeletion(ctx, u.then, u.Target.key)
+	if err == nil {
+		u.revision, u.deletedAt = deletion.Whole, deletedAt(deletion.Last)
 	}
 	return err
 }
 
-// mayBelong returns the lost objects that belong has left out, and that a plan still has to look at: the addresses of
-// Services, encrypted objects, and what those own. It leaves out what another moment of the whole target contains.
-func (w *world) mayBelong(whole Target) (values []past.KeyValue) {
-	sealed := map[registry.Object]bool{}
-	for _, o := range w.lost {
-		if o.meta == nil {
-			sealed[o.Object] = true
+// checkExisted returns an error if the one named object did not exist at the chosen revision.
+func (u *undeleter) checkExisted(ctx context.Context) error {
+	if !u.namesOne() {
+		return nil
+	}
+	there, err := past.Get(ctx, u.then, u.Target.key, u.revision)
+	if err == nil && there == nil {
+		return fmt.Errorf("%w: it did not exist at revision %d", past.ErrNotDeleted, u.revision)
+	}
+	return err
+}
+
+// planChoice plans for what the filter selects.
+func (u *undeleter) planChoice(ctx context.Context) (_ *Plan, err error) {
+	u.choice, err = u.deletions.Choose(ctx, u.filter)
+	if err != nil {
+		return nil, err
+	}
+	if len(u.choice.Unknown) > 0 && len(u.Manifests) == 0 {
+		return nil, fmt.Errorf("%w between revisions %d and %d", past.ErrNotDeleted, u.deletions.From, u.deletions.To)
+	}
+	if err := u.checkChoice(ctx); err != nil {
+		return nil, err
+	}
+	kept := u.keep(u.choice)
+	unknown, err := u.leaveUnknown(ctx)
+	if err != nil {
+		return nil, err
+	}
+	kept.Left = append(kept.Left, unknown...)
+	return kept.Plan(ctx, u.Etcd)
+}
+
+// checkChoice returns an error if it is not known how a deletion began, or if etcd has forgotten how one went on.
+func (u *undeleter) checkChoice(ctx context.Context) error {
+	for _, kv := range u.choice.Values {
+		if u.searches() && kv.Key == u.Target.key && past.CheckStartKnown(kv) != nil {
+			return past.CheckStartKnown(kv)
 		}
 	}
-	isSealed := func(owner registry.Object) bool { return sealed[owner] }
-	for _, o := range w.lost { // a selector does this at hundreds of moments, so the slow tests come last
-		ownerSealed := len(sealed) > 0 && slices.ContainsFunc(ownerNames(o.Namespace, o.owners()), isSealed)
-		matters := o.meta == nil || ownerSealed || o.Resource == "ipaddresses"
-		if matters && w.back[o.Object] == nil && !whole.contains(o.Object) {
-			values = append(values, o.stored.KeyValue)
+	if u.choice.Terminating == "" {
+		return nil
+	}
+	_, err := past.Get(ctx, u.Etcd, u.choice.Terminating, u.choice.Seen)
+	return err
+}
+
+// keep returns what a plan for a choice is made from.
+func (u *undeleter) keep(c *history.Choice) keptObjects {
+	k := keptObjects{Target: u.Target.with(c.Roots), Values: c.Values, Then: u.then, Revision: c.First, Last: c.Last, Seen: c.Seen, readAt: c.Revisions}
+	if !u.Several {
+		k.At = u.revision
+	}
+	inBackup := k.At > 0 && !u.running // its header names the state
+	if !c.DeletedAt.IsZero() && !inBackup {
+		k.DeletedAt = cmp.Or(u.deletedAt, &c.DeletedAt)
+	} else {
+		k.DeletedAt = u.deletedAt
+	}
+	for _, o := range c.Left {
+		k.Left = append(k.Left, leftOf(o))
+	}
+	for _, n := range c.Notes {
+		note := Note{Text: n.Text}
+		for _, o := range n.Objects {
+			note.Objects = append(note.Objects, Object{Object: o})
+		}
+		k.Notes = append(k.Notes, note)
+	}
+	return k
+}
+
+// leaveUnknown returns those objects of a manifest that neither exist nor have a deletion.
+func (u *undeleter) leaveUnknown(ctx context.Context) (left []Left, err error) {
+	var keys []string
+	for _, name := range u.choice.Unknown {
+		if name.Key != "" {
+			keys = append(keys, name.Key)
 		}
 	}
-	return values
+	now, err := u.Etcd.Newest(ctx, keys)
+	for _, name := range u.choice.Unknown {
+		kv, exists := now[name.Key]
+		why := reason.NoDeletion
+		switch {
+		case name.Key == "":
+			why = reason.NoDeletionOfType
+		case deletedAt(&kv) != nil:
+			why = reason.Stuck
+		case exists:
+			continue
+		}
+		o := registry.Object{Group: name.Type.Group, Resource: name.Type.Resource, Namespace: name.Namespace, Name: name.Name}
+		left = append(left, Left{Object: Object{Object: o}, Reason: reason.Of(why)})
+	}
+	return left, err
+}
+
+// checkOverwritten returns an error that leads to revert if a plan is empty, because its one object was changed and not deleted.
+func (u *undeleter) checkOverwritten(ctx context.Context, plan *Plan) error {
+	chosen := !u.At.IsZero() || u.Spec.NamesBackup() // or else the plan is from a deletion, which was cancelled
+	single := u.namesOne() && !(Object{Object: u.Target.Object}).holdsOthers()
+	empty := !plan.Writes() && len(plan.Left) == 0
+	if !chosen || !single || !empty {
+		return nil
+	}
+	changed, err := wasOverwritten(ctx, u.then, u.Etcd, plan.Revision, u.Target.key)
+	if err != nil || !changed {
+		return err
+	}
+	return command.WithHint(fmt.Errorf("%s was not deleted, but has been changed since revision %d", u.Target.Describe(), plan.Revision),
+		"to give it its old content: %s", u.withSource("revert", objectAt(u.Target.Object, plan.Revision)...))
 }

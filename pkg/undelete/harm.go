@@ -14,12 +14,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
-// previewFunc returns the plan that follows a wait. It gets a deletion like that of [awaitAhead].
+// previewFunc returns the plan that follows a wait. It gets the result of [heldDeletion.asIfEnded].
 type previewFunc func(*heldDeletion) (*Plan, error)
 
 // harm says what the removal of blockers would do that can't be undone, and the next step. It is empty if there is nothing.
 func (w *heldDeletion) harm(ctx context.Context, s past.Source, preview previewFunc, blockers []Blocker) (string, error) {
-	if volumes, err := w.unprotected(ctx, s); err != nil || len(volumes) > 0 {
+	if volumes, err := w.unprotected(ctx); err != nil || len(volumes) > 0 {
 		return "destroy the disks of these volumes; set their reclaim policy to Retain first: " + strings.Join(volumes, ", "), err
 	}
 	if holders, err := w.ownedHolders(ctx, s); err != nil || len(holders) > 0 {
@@ -82,14 +82,14 @@ func (w *heldDeletion) lost(preview previewFunc, blockers []Blocker) ([]Blocker,
 // safeToRemove returns the objects that come back, or that would be gone without the deletion too.
 func (w *heldDeletion) safeToRemove(p *Plan) map[types.UID]bool {
 	hasAPIServer := w.volumes != nil
-	heldBefore := !w.target.several() // those were read after the deletion began, when every blocker's life looks over
 	safe := map[types.UID]bool{}
 	orphans := slices.ContainsFunc(p.Left, func(left Left) bool { return left.Reason.Code == reason.EncryptedOwner })
 	for _, o := range p.Objects {
 		safe[cmp.Or(o.UID, lifeOf(o.Stored()))] = o.meta != nil || !orphans
 	}
 	for _, left := range slices.Concat(p.Rebuilt, p.NewUID, p.Left) {
-		safe[left.UID] = left.Reason.IsRebuilt() || left.newUID && hasAPIServer || left.Reason.IsOver() && heldBefore
+		over := left.Reason.IsOver() && !w.late[left.stored.Key]
+		safe[left.UID] = left.Reason.IsRebuilt() || left.newUID && hasAPIServer || over
 	}
 	return safe
 }

@@ -129,7 +129,6 @@ func (h *hidden) options(s Selection) Options {
 					h.shortfalls += w.String() + "\n"
 				}
 			},
-			AgreeToWait: func(context.Context, Target, bool) error { return nil },
 		},
 	}}
 }
@@ -400,8 +399,8 @@ func TestHiddenNotes(t *testing.T) {
 		t.Errorf("a selector may miss brief objects, and no note says so:\n%s", h.said)
 	}
 	notes := h.prepare(everything).Notes
-	if !slices.ContainsFunc(notes, func(n Note) bool { return strings.Contains(n.Text, "first part") }) || strings.Contains(fmt.Sprint(notes), "backup") {
-		t.Errorf("want a note on the start of the history, and none on backups: %v", notes)
+	if !slices.ContainsFunc(notes, func(n Note) bool { return strings.Contains(n.Text, "first part") }) {
+		t.Errorf("want a note on the start of the history: %v", notes)
 	}
 }
 

@@ -38,7 +38,7 @@ func objectAt(o registry.Object, revision int64) []string {
 // is not read for an object that is back.
 func (u *undeleter) same() rerun.Line {
 	line, timed := rerun.Same(), !u.start().Time().IsZero() || !u.Until.Time().IsZero()
-	foundInArchive := u.fellBack && u.At.IsZero()
+	foundInArchive := u.fellBack && u.searches()
 	switch {
 	case u.compares() && timed:
 		return line.Set("--at", rerun.From(&u.deletions.To))

@@ -1,13 +1,13 @@
 package undelete
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
@@ -30,7 +30,7 @@ func (u *undeleter) stillDeleted(plan *Plan, done Outcome) error {
 func (u *undeleter) nextSteps(plan *Plan, left []Left) (hints []command.Text) {
 	said := map[reason.Reason]bool{}
 	if first := left[0]; first.Reason.Code == reason.Replaced && first.Volume == "" { // the error names it, and it may own the omitted ones
-		hints, said[first.Reason] = append(hints, u.revertHint(plan, first)), true
+		hints, said[first.Reason] = append(hints, u.revertHint(plan.revisionOf(first.Object), first)), true
 	}
 	if len(u.omitted) > 0 {
 		hints = append(hints, u.restHint())
@@ -49,12 +49,15 @@ func (u *undeleter) nextSteps(plan *Plan, left []Left) (hints []command.Text) {
 		said[l.Reason] = true
 		switch l.Reason.Code {
 		case reason.Replaced, reason.ReplacedEncrypted:
-			hints = append(hints, u.revertHint(plan, l))
+			hints = append(hints, u.revertHint(plan.revisionOf(l.Object), l))
 		case reason.EncryptedUndated, reason.EncryptedOwner, reason.EncryptedLabels, reason.Stuck, reason.BeforeDefinition:
 			if l.Reason.Code != reason.Stuck && l.Reason.Code != reason.BeforeDefinition && u.Flags.EncryptionConfig == "" {
 				hints = append(hints, u.ownersHint())
 			}
 			hints = append(hints, command.Textf("bring back each that you need by its name: %s", u.alone(l.Object.Object)))
+		case reason.VolumeTerminating:
+			volume := registry.Object{Resource: volumeType, Name: l.Reason.Details[0]}
+			hints, blocked = append(hints, command.Textf("cancel the deletion of that volume now: %s", u.alone(volume))), true
 		case reason.BoundVolume:
 			hints = append(hints, command.Textf("don't delete its claim; to keep its disk even if that happens: %s", retainLine(l.Name)))
 		case reason.TerminatingEncrypted:
@@ -114,7 +117,7 @@ func (u *undeleter) unreadableHints(l Left) []command.Text {
 // earlierHints say how to get an object whose deletion had already begun.
 func (u *undeleter) earlierHints(l Left) []command.Text {
 	hint := command.Textf("choose a time before its deletion: %s", rerun.Set("--at", rerun.Moment).Without("--since", "--until"))
-	if u.Several && !slices.ContainsFunc(u.Names, func(n Name) bool { return n.Name != "" }) { // --at needs names
+	if u.Several && !slices.ContainsFunc(u.Names, func(n history.Name) bool { return n.Name != "" }) { // --at needs names
 		hint = command.Textf("for each that you need, choose a time before its deletion: %s", u.alone(l.Object.Object, "--at", rerun.Moment.String()))
 	}
 	return []command.Text{hint, command.Textf("that may need an older backup: %s", seeBackups)}
@@ -137,17 +140,9 @@ func volumeHints(l Left) []command.Text {
 	}
 }
 
-// revisionOf returns the revision from which one of a plan's objects comes back.
-func (u *undeleter) revisionOf(plan *Plan, o Object) int64 {
-	if u.choice != nil {
-		return cmp.Or(u.choice.RevisionOf(o.Object), plan.revisionOf(o))
-	}
-	return plan.revisionOf(o)
-}
-
 // revertHint says how to get the content of an object that another one has replaced.
-func (u *undeleter) revertHint(plan *Plan, l Left) command.Text {
-	revision, reading := u.revisionOf(plan, l.Object), u.withSource
+func (u *undeleter) revertHint(revision int64, l Left) command.Text {
+	reading := u.withSource
 	if u.backupEnd > 0 && revision > u.backupEnd {
 		reading = u.withEtcd
 	}

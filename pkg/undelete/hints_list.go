@@ -7,12 +7,16 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 )
 
 // afterList returns the steps that follow a list. It also sets when etcd forgets the accidents.
 func (u *undeleter) afterList(list *Deletions) (steps []command.Text) {
 	if len(list.Begun) > 0 && u.APIServer == nil {
 		steps = append(steps, command.Textf("name each of the earlier deletions alone; it may need an older backup: %s", u.alone(list.Begun[0].Object)))
+	}
+	if n := len(list.Changed); n > 0 {
+		steps = append(steps, u.revertHint(list.Changed[n-1].Revision, list.Changed[n-1].Left))
 	}
 	if len(list.Accidents) == 0 {
 		return append(steps, u.afterEmptyList(list)...)
@@ -23,6 +27,9 @@ func (u *undeleter) afterList(list *Deletions) (steps []command.Text) {
 	}
 	if u.running && u.At.IsZero() { // or the log doesn't show the last compaction
 		list.Forgetting = forgetting(u.deletions.TimeOf(u.deletions.From), oldest.At, list.Now)
+		if u.remembered() < past.CompactionInterval-time.Minute { // the API servers compact more often than usual
+			list.Forgetting = "etcd may forget these at any moment"
+		}
 	}
 	if !oldest.Before.IsZero() {
 		steps = append(steps, u.byNameHint(oldest))
@@ -34,7 +41,7 @@ func (u *undeleter) afterEmptyList(list *Deletions) (steps []command.Text) {
 	if n := len(list.Unreturned); n > 0 {
 		steps = append(steps, command.Textf("bring back each that you need by its name: %s", u.alone(list.Unreturned[n-1].Object)))
 	}
-	if u.running && u.APIServer == nil {
+	if u.running && u.APIServer == nil && len(list.Changed) == 0 {
 		steps = append(steps, command.Textf("for older deletions, add %s or --from-file; see your backups: %s",
 			u.flagForArchive(), command.New(command.FoundArchive, "backups")))
 	}
@@ -42,7 +49,7 @@ func (u *undeleter) afterEmptyList(list *Deletions) (steps []command.Text) {
 }
 
 // byNameHint says how the objects of an older backup come back.
-func (u *undeleter) byNameHint(a Accident) command.Text {
+func (u *undeleter) byNameHint(a history.Accident) command.Text {
 	return command.Textf("bring back each that you need from the older backups by its name: %s", u.alone(a.Roots[0].Object))
 }
 
@@ -57,7 +64,7 @@ func (u *undeleter) flagForArchive() string {
 	return "--archive"
 }
 
-func (u *undeleter) accidentCommand(a Accident) command.Command {
+func (u *undeleter) accidentCommand(a history.Accident) command.Command {
 	args := []string{"--since", strconv.FormatInt(a.Since, 10), "--until", strconv.FormatInt(a.Until, 10)}
 	if u.Namespace != "" {
 		args = append(args, "-n", u.Namespace)

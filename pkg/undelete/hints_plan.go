@@ -10,8 +10,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/manifest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
@@ -28,7 +30,7 @@ var (
 
 // sinceWhen adds the time at which the history begins to an error that may be due to the history being too short.
 func (u *undeleter) sinceWhen(ctx context.Context, cause error) error {
-	if u.Spec.NamesArchive() || !errors.Is(cause, past.ErrNotDeleted) && !errors.Is(cause, past.ErrForgotten) {
+	if u.Several || u.Spec.NamesArchive() || !errors.Is(cause, past.ErrNotDeleted) && !errors.Is(cause, past.ErrForgotten) {
 		return cause
 	}
 	floor, _, err := u.then.Bounds(ctx)
@@ -46,6 +48,17 @@ func (u *undeleter) sinceWhen(ctx context.Context, cause error) error {
 	return fmt.Errorf("%w (the history has all changes since %s)", cause, stamp(since))
 }
 
+// explain adds the next steps to the error of a list or a plan.
+func (u *undeleter) explain(ctx context.Context, cause error) error {
+	if stuck := u.explainStuck(ctx, cause); stuck != nil {
+		return stuck
+	}
+	if u.Several {
+		return u.explainSeveral(ctx, cause)
+	}
+	return u.explainOne(ctx, cause)
+}
+
 // explainOne adds the target and the next steps to the error of a plan for one type.
 func (u *undeleter) explainOne(ctx context.Context, cause error) error {
 	target := u.Target
@@ -54,12 +67,6 @@ func (u *undeleter) explainOne(ctx context.Context, cause error) error {
 		return u.explainNotDeleted(ctx, cause)
 	case errors.Is(err, past.ErrForgotten):
 		return command.WithHints(err, olderState)
-	case errors.Is(err, ErrTerminating):
-		get := []string{"kubectl", "get", target.ResourceName() + "/" + target.Name, "-o", "yaml"}
-		if target.Namespace != "" {
-			get = append(get, "-n", target.Namespace)
-		}
-		return command.WithHints(err, u.keepHint(), command.Textf("see what it waits for: %s", command.Join(get)))
 	}
 	return cause
 }
@@ -68,10 +75,13 @@ func (u *undeleter) explainOne(ctx context.Context, cause error) error {
 func (u *undeleter) explainNotDeleted(ctx context.Context, cause error) error {
 	target, meant := u.Target, u.nearestDeleted(ctx)
 	cause = fmt.Errorf("%w%s", cause, didYouMean(meant))
+	if len(target.Selector.Names) > 0 && u.choice != nil {
+		cause = fmt.Errorf("%s: %w", u.choice.Unknown[0].Name, cause)
+	}
 	switch err := fmt.Errorf("%s: %w", target.Describe(), cause); {
 	case u.searchedPart() && target.Name == "":
 		return command.WithHints(err,
-			command.Textf("only the archive's last full backup and the changes after it were searched; look further back: %s", rerun.Set("--at", rerun.Moment)),
+			command.Textf("an archive is read for its last hour; look further back: %s", rerun.Set("--since", rerun.Moment)),
 			command.Textf("or name each object alone; see what is missing: %s", u.again()))
 	case u.Spec.Archive.Found(): // without a time, tail would follow the running etcd
 		return command.WithHint(err, "look for the name, and for the time: %s", command.New(command.Archive, "tail", "--deletes", "--since", "2d"))
@@ -112,7 +122,7 @@ func (u *undeleter) explainStuck(ctx context.Context, cause error) error {
 		return nil
 	}
 	var keys []string
-	if begun, ok := errors.AsType[*begunError](cause); ok {
+	if begun, ok := errors.AsType[*history.BegunError](cause); ok {
 		keys = begun.Keys
 	}
 	if u.Target.Name != "" {
@@ -166,7 +176,7 @@ func (u *undeleter) explainSeveral(ctx context.Context, err error) error {
 	case !errors.Is(err, past.ErrNotDeleted):
 		return err
 	case len(u.Manifests) > 0:
-		err = fmt.Errorf("the objects of %s: %w", shownManifest(u.Manifests...), err)
+		err = fmt.Errorf("the objects of %s: %w", manifest.Describe(u.Manifests...), err)
 	case len(u.Names) > 0:
 		name := u.Names[0]
 		if u.choice != nil && len(u.choice.Unknown) > 0 {
@@ -224,7 +234,7 @@ func (u *undeleter) nearestDeleted(ctx context.Context) (meant []registry.Object
 	if len(names) == 0 || u.Spec.NamesBackup() {
 		return nil
 	}
-	deletions, err := readLog(ctx, u.Etcd, u.Etcd, false, u.Target.prefix, 0)
+	deletions, err := history.Read(ctx, history.Input{Then: u.Etcd, Now: u.Etcd, Running: true, Prefix: u.Target.prefix}, 0)
 	if err != nil {
 		return nil
 	}

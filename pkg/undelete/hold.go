@@ -2,65 +2,81 @@ package undelete
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"iter"
 	"maps"
 	"slices"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// hold reads into memory what a deletion that has begun will remove. revision is as in [waitOptions].
-func hold(ctx context.Context, s past.Source, target Target, revision int64) (w *heldDeletion, err error) {
-	if revision == 0 {
-		deletion, err := past.FindDeletion(ctx, s, target.key)
-		if err != nil {
-			return nil, err
-		}
-		revision = deletion.Whole
-	}
-	w = &heldDeletion{Revision: revision, target: target, held: map[string]bool{}}
-	if w.owned, err = ownedBy(ctx, s, target, revision); err != nil {
-		return nil, err
-	}
-	system := registry.Object{Resource: namespaces, Name: metav1.NamespaceSystem} // it tells clusters apart
-	w.Source, err = past.Hold(ctx, s, target.all(), revision, func(kv past.KeyValue) bool {
-		o, ok := target.parse(kv.Key)
-		_, owned := w.owned[kv.Key]
-		held := ok && (target.contains(o) || owned || o.Resource == "ipaddresses" || o.Resource == apiServices || o == system)
-		if held {
-			w.held[kv.Key] = true
-		}
-		return held
-	})
+// hold reads into memory what the deletions of some objects will remove from the running etcd. kept has what is lost already.
+// exactly means that the user has named the moment of the state that comes back.
+func hold(ctx context.Context, live past.Source, kept keptObjects, going []Object, exactly bool) (w *heldDeletion, err error) {
+	target := Several(kept.Target.prefix, slices.Collect(maps.Keys(namesOf(going))))
+	w = &heldDeletion{live: live, objects: going, target: target, pending: keysOf(going), readAt: map[string]int64{}, late: map[string]bool{}}
+	w.owned, err = ownedBy(ctx, live, target, kept.Seen)
 	if err != nil {
 		return nil, err
 	}
-	for kv, err := range w.Range(ctx, target.all(), revision) {
+	want := func(kv past.KeyValue) bool {
+		o, ok := target.parse(kv.Key)
+		_, owned := w.owned[kv.Key]
+		mayGo := owned || o.Resource == "ipaddresses" || o.Resource == apiServices
+		return ok && (target.contains(o) || mayGo)
+	}
+	for kv, err := range past.Select(ctx, live, target.all(), kept.Seen, want) {
 		if err != nil {
 			return nil, err
 		}
-		if o, _ := target.parse(kv.Key); target.Is(o) {
-			if !target.several() && deletedAt(&kv) != nil {
-				return nil, fmt.Errorf("%w, and already was at revision %d: choose a time before its deletion", ErrTerminating, revision)
-			}
-			w.pending = append(w.pending, kv.Key)
+		w.values, w.readAt[kv.Key] = append(w.values, kv), kept.Seen
+	}
+	if err := w.goBack(ctx, kept, exactly); err != nil {
+		return nil, err
+	}
+	w.endangered, err = w.unprotected(ctx)
+	return w, err
+}
+
+// goBack replaces the values that were written after the deletions began, or after the moment that the user has named. It
+// finds the marked ones that have no earlier value.
+func (w *heldDeletion) goBack(ctx context.Context, kept keptObjects, exactly bool) error {
+	_, running := kept.Then.(Etcd)
+	var places []int
+	var wanted []past.Version
+	for i, kv := range w.values {
+		changed := kv.ModRevision > kept.Last
+		if !running { // it may be much older, and its revisions may be those of another timeline
+			changed = exactly || deletedAt(&kv) != nil
 		}
-		w.values = append(w.values, kv)
+		if _, known := kept.readAt[kv.Key]; changed && !known && w.goes(kv.Key) {
+			places, wanted = append(places, i), append(wanted, past.Version{Key: kv.Key, Revision: kept.Last})
+			w.late[kv.Key] = deletedAt(&kv) != nil
+		}
 	}
-	if !target.several() { // it may not have existed at the revision
-		w.pending = []string{target.key}
+	earlier, err := past.GetAll(ctx, kept.Then, wanted)
+	if errors.Is(err, past.ErrForgotten) {
+		return nil
 	}
-	return w, nil
+	for i, kv := range earlier {
+		if kv != nil && w.target.lostObject(past.Lost{KeyValue: *kv}).isEarlierStateOf(w.values[places[i]]) {
+			w.values[places[i]], w.readAt[kv.Key], w.late[kv.Key] = *kv, kept.Last, false
+		}
+	}
+	return err
+}
+
+// isEarlierStateOf is like is, and also accepts an encrypted object that was changed since.
+func (o *Object) isEarlierStateOf(kv past.KeyValue) bool {
+	return o.is(kv) || kv.CreateRevision == o.stored.CreateRevision
 }
 
 // ownedBy returns the keys of all that the target's objects own, directly or not. Those of encrypted objects are false:
-// they may have any owner. A namespace contains what its objects own, and its volumes must be protected soon, so for that
-// target it reads only the objects without a namespace.
+// they may have any owner. A namespace contains what its objects own, and its volumes must be protected soon, so for namespaces
+// alone it reads only the objects without one.
 func ownedBy(ctx context.Context, s past.Source, target Target, revision int64) (map[string]bool, error) {
 	type dependent struct {
 		key string
@@ -69,12 +85,15 @@ func ownedBy(ctx context.Context, s past.Source, target Target, revision int64) 
 	var owners []types.UID
 	dependents, owned := map[types.UID][]dependent{}, map[string]bool{}
 	places := map[string]bool{} // an owner without a namespace may have dependents in any
+	anywhere := false
 	for o := range target.chosen {
-		places[o.Namespace] = true
+		contained := target.Is(namespaceOf(o))
+		places[o.Namespace] = places[o.Namespace] || !contained
+		anywhere = anywhere || o.Namespace == "" && o.Resource != namespaces
 	}
 	want := func(kv past.KeyValue) bool {
 		o, _ := target.parse(kv.Key)
-		return target.lasts(kv.Key) && (places[o.Namespace] || places[""] && target.Resource != namespaces)
+		return target.lasts(kv.Key) && (places[o.Namespace] || anywhere)
 	}
 	for kv, err := range past.Select(ctx, s, target.all(), revision, want) {
 		if err != nil {
@@ -108,33 +127,23 @@ func (w *heldDeletion) goes(key string) bool {
 	return ok && (w.target.contains(o) || w.owned[key])
 }
 
-// awaitAhead is [awaitDeletion] for a dry run. It changes nothing and doesn't wait: its source looks as if the deletion had
-// ended.
-func awaitAhead(ctx context.Context, s past.Source, target Target, revision int64) (*heldDeletion, error) {
-	w, err := hold(ctx, s, target, revision)
-	if err != nil {
-		return nil, err
-	}
-	return w.asIfEnded(), nil
-}
-
+// asIfEnded returns the deletion for a plan that is made before its end.
 func (w *heldDeletion) asIfEnded() *heldDeletion {
 	after := *w
-	after.Source, after.ahead = ended{w.Source, w, w.Revision}, true
+	after.ahead = true
 	return &after
 }
 
-// ended hides what a deletion will remove, except in the revision before it.
+// ended hides what a deletion will remove.
 type ended struct {
 	past.Source
 	deletion *heldDeletion
-	before   int64
 }
 
 func (e ended) Range(ctx context.Context, span past.Span, revision int64) iter.Seq2[past.KeyValue, error] {
 	return func(yield func(past.KeyValue, error) bool) {
 		for kv, err := range e.Source.Range(ctx, span, revision) {
-			if (err != nil || revision == e.before || !e.deletion.goes(kv.Key)) && !yield(kv, err) {
+			if (err != nil || !e.deletion.goes(kv.Key)) && !yield(kv, err) {
 				return
 			}
 		}
@@ -145,9 +154,7 @@ func (e ended) Range(ctx context.Context, span past.Span, revision int64) iter.S
 func (e ended) RangeMany(ctx context.Context, queries []past.Query) ([][]past.KeyValue, error) {
 	answers, err := past.RangeAll(ctx, e.Source, queries)
 	for i, answer := range answers {
-		if queries[i].Revision != e.before {
-			answers[i] = slices.DeleteFunc(answer, func(kv past.KeyValue) bool { return e.deletion.goes(kv.Key) })
-		}
+		answers[i] = slices.DeleteFunc(answer, func(kv past.KeyValue) bool { return e.deletion.goes(kv.Key) })
 		if queries[i].Guess && len(answers[i]) < len(answer) { // it would look like the end of the span
 			answers[i] = nil
 		}

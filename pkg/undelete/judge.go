@@ -44,6 +44,7 @@ func (w *world) sort(ctx context.Context, plan *Plan) error {
 			return err
 		}
 	}
+	w.postponed = map[types.UID]bool{}
 	returned := map[types.UID]bool{} // the encrypted objects among those that are back
 	leave := func(o *Object, left *Left) bool {
 		if left == nil {
@@ -51,6 +52,7 @@ func (w *world) sort(ctx context.Context, plan *Plan) error {
 		}
 		w.leave(o)
 		left.Object = *o
+		w.postponed[o.UID] = left.Reason.Code == reason.Postponed
 		switch {
 		case left.Reason.Code == 0: // it is back
 			if o.meta == nil {
@@ -128,6 +130,9 @@ func (w *world) judgeOwners(o *Object, alive map[types.UID]bool) *Left {
 	if len(owners) == 0 || slices.ContainsFunc(owners, func(owner metav1.OwnerReference) bool { return alive[owner.UID] || w.comesBack(owner) }) {
 		return nil
 	}
+	if slices.ContainsFunc(owners, func(owner metav1.OwnerReference) bool { return w.postponed[owner.UID] }) {
+		return &Left{Reason: reason.Of(reason.Postponed)}
+	}
 	if o.Held != "" {
 		o.Held = ""
 		return &Left{Reason: reason.Of(reason.Terminating)}
@@ -160,6 +165,9 @@ func rank(o registry.Object) int {
 
 // judge returns the reason not to write an object back, or nil if there is none.
 func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (*Left, error) {
+	if w.isPostponed(o) {
+		return &Left{Reason: reason.Of(reason.Postponed)}, nil
+	}
 	if now := o.stored.Now; now != nil {
 		kv, exists := w.again[o.stored.Key]
 		switch {
@@ -234,6 +242,14 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 		}
 	}
 	return nil, nil
+}
+
+// isPostponed reports whether an object has to wait for the remaining deletions. A guard may need a Service among them, and a
+// volume its claim.
+func (w *world) isPostponed(o *Object) bool {
+	needs := []registry.Object{o.Object, namespaceOf(o.Object), definitionOf(o.Object)}
+	mayNeed := o.guards() || o.Group == "" && o.Resource == volumeType
+	return slices.ContainsFunc(w.remaining, func(going registry.Object) bool { return mayNeed || slices.Contains(needs, going) })
 }
 
 // hasNamespace reports whether a namespace comes back, or exists and stays.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -51,6 +50,8 @@ type keptObjects struct {
 	Revision int64
 	// Waited has the objects that were still being deleted. It may be nil.
 	Waited *heldDeletion
+	// Remaining are the namespaces and definitions that are still waited for. A plan leaves out what depends on them.
+	Remaining []registry.Object
 
 	// Seen is the revision of the running etcd up to which Values has all that was lost. A plan adds what was lost
 	// since, if it was created up to the revision Last. If Seen is 0, it adds nothing.
@@ -79,15 +80,14 @@ func (k keptObjects) Plan(ctx context.Context, now past.Source) (*Plan, error) {
 		}
 		for _, kv := range w.values {
 			if !kept[kv.Key] {
-				k.readAt[kv.Key] = w.Revision
+				k.readAt[kv.Key] = w.readAt[kv.Key]
 			}
 		}
 		k.Target, k.Values = k.Target.with(w.Removed), slices.Concat(k.Values, w.values)
 		if w.ahead {
-			now = ended{now, w, -1}
+			now = ended{now, w}
 		}
 	}
-	twice := k.deletedTwice()
 	if err := k.catchUp(ctx, now); err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (k keptObjects) Plan(ctx context.Context, now past.Source) (*Plan, error) {
 	k.guessed = guessed
 	plan := &Plan{Target: k.Target, Revision: k.At, DeletedAt: k.DeletedAt, kept: k}
 	w := &world{source: past.Join(k.Then, now, k.Revision), target: k.Target, then: k.Revision, now: k.Seen, waited: k.Waited != nil, guessed: guessed}
-	w.unreadable = k.unreadable
+	w.unreadable, w.remaining = k.unreadable, k.Remaining
 	err := w.begin(ctx, now, k.Values)
 	if err != nil {
 		return nil, err
@@ -108,31 +108,12 @@ func (k keptObjects) Plan(ctx context.Context, now past.Source) (*Plan, error) {
 		return nil, err
 	}
 	plan.Notes = append(plan.Notes, k.Notes...)
-	if later := slices.DeleteFunc(slices.Clone(plan.Objects), func(o Object) bool { return !twice[o.stored.Key] }); len(later) > 0 {
-		plan.Notes = append(plan.Notes, Note{Objects: later, Text: fmt.Sprint("another object of this name was deleted before; the later one comes back; for the earlier one, pass --at ", k.Revision)})
-	}
 	for _, left := range k.Left {
 		if !plan.dealsWith(left.Object.Object) {
 			plan.Left = append(plan.Left, left)
 		}
 	}
 	return plan, nil
-}
-
-// deletedTwice returns the keys for which Values has different objects.
-func (k keptObjects) deletedTwice() map[string]bool {
-	first, twice := map[string]past.KeyValue{}, map[string]bool{}
-	for _, kv := range k.Values {
-		later, known := first[kv.Key]
-		if !known {
-			first[kv.Key] = kv
-		} else if later.CreateRevision > kv.CreateRevision {
-			a, _ := registry.Metadata(later.Value)
-			b, _ := registry.Metadata(kv.Value)
-			twice[kv.Key] = a == nil || b == nil || a.UID != b.UID // nil if it is encrypted
-		}
-	}
-	return twice
 }
 
 // revisionOf returns a revision at which one of the plan's objects had its old content. For an object that was lost while
@@ -249,23 +230,25 @@ func (w *world) judgeGoing(ctx context.Context, o *Object) (*Left, error) {
 	return left, err
 }
 
-// goingObjects returns the objects that the plan leaves out because they are still being deleted, and the revision of the
-// running etcd at which the plan began to look.
-func (p *Plan) goingObjects() (going []registry.Object, revision int64) {
-	for _, left := range p.Left {
-		if left.Reason.IsTerminating() {
-			going = append(going, left.Object.Object)
-		}
-	}
-	return going, p.kept.Seen
+// goingObjects returns the objects that the plan leaves out because they are still being deleted.
+func (p *Plan) goingObjects() []Object {
+	return ObjectsOf(slices.DeleteFunc(slices.Clone(p.Left), func(left Left) bool { return !left.Reason.IsTerminating() }))
 }
 
-// replanWith plans again, also for the target and the values of more. Its Waited replaces the plan's, unless it is nil. That needs
+// leaves reports whether an object stays deleted for a reason.
+func (p *Plan) leaves(o registry.Object, why reason.Code) bool {
+	return slices.ContainsFunc(p.Left, func(left Left) bool { return left.Object.Object == o && left.Reason.Code == why })
+}
+
+// replanWith plans again, also for the target and the values of more. Its Waited and Remaining replace the plan's, unless Waited is nil.
+// That needs
 // no history: etcd may have forgotten it during a wait.
 func (p *Plan) replanWith(ctx context.Context, more keptObjects, now past.Source) (*Plan, error) {
 	k := p.kept
 	k.Target, k.Values = k.Target.with(slices.Collect(maps.Keys(more.Target.chosen))), slices.Concat(more.Values, k.Values)
-	k.Waited = cmp.Or(more.Waited, k.Waited)
+	if more.Waited != nil {
+		k.Waited, k.Remaining = more.Waited, more.Remaining
+	}
 	return k.Plan(ctx, now)
 }
 

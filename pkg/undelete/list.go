@@ -7,7 +7,10 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -22,7 +25,11 @@ type Deletions struct {
 	Compared []time.Time `json:"compared,omitempty"`
 	// Partial means that the list doesn't have all deletions of the period that was asked for.
 	Partial bool `json:"partial,omitempty"`
-	Listing
+	history.Listing
+	// Changed were deleted and exist again, with other content or with content that can't be compared.
+	Changed []Replacement `json:"otherContent,omitempty"`
+	// Unread are the types that could not be listed, so nothing is known about their deletions.
+	Unread []string `json:"unread,omitempty"`
 
 	FromBackup bool           `json:"-"`
 	Gap        bool           `json:"-"` // see [source.Stretch]
@@ -33,6 +40,12 @@ type Deletions struct {
 	undeleter *undeleter
 }
 
+// Replacement is a deleted object whose name another one has now.
+type Replacement struct {
+	Left
+	Revision int64 `json:"revision"` // at which it had its old content
+}
+
 // List returns what was deleted, as far as the namespace, the labels and the moment of the selection allow. If it returns a
 // list and an error, the list has what was read before. The caller closes it.
 func List(ctx context.Context, o Options) (*Deletions, error) {
@@ -40,9 +53,9 @@ func List(ctx context.Context, o Options) (*Deletions, error) {
 	u := newUndeleter(o)
 	u.lists = true
 	u.showMarks()
-	stretch, err := u.openLog(ctx, func(*source.Stretch) error { return nil })
+	stretch, err := u.openLog(ctx, func() error { return nil })
 	if err != nil {
-		return nil, u.fail(ctx, err)
+		return nil, u.fail(ctx, u.explain(ctx, err))
 	}
 	list, err := u.search(ctx, stretch)
 	u.nameUnknownMarks(ctx, list.From)
@@ -78,10 +91,17 @@ func (d *Deletions) Close() error { return d.undeleter.close() }
 
 // listing returns what the filter selects in the log.
 func (u *undeleter) listing() *Deletions {
-	list := &Deletions{From: max(u.deletions.From, u.filter.Since), To: u.deletions.To, End: u.deletions.Now, FromBackup: !u.running, undeleter: u}
+	list := &Deletions{From: max(u.deletions.From, u.filter.Since), To: u.deletions.To, End: u.deletions.End, FromBackup: !u.running, undeleter: u}
 	list.Listing, list.Begin = u.deletions.Accidents(u.filter), u.deletions.TimeOf(list.From)
+	list.Unread = u.unreadTypes()
+	for _, r := range u.deletions.Replacements(u.filter) {
+		left := u.Target.lostObject(past.Lost{KeyValue: r.Before}).replaced(r.After, false)
+		if left.Reason.Code != reason.ExistsAgain {
+			list.Changed = append(list.Changed, Replacement{left, r.Revision})
+		}
+	}
 	if u.running {
-		list.Now = u.deletions.Now
+		list.Now = u.deletions.End
 	}
 	return list
 }
@@ -116,7 +136,7 @@ func (u *undeleter) isUnanswered(list *Deletions) bool {
 
 // looksFurther reports whether a list is empty, and the user has not said how far to look.
 func (u *undeleter) looksFurther(list *Deletions) bool {
-	return u.At.IsZero() && len(list.Accidents)+len(list.Orphans)+len(list.Begun) == 0
+	return u.At.IsZero() && len(list.Accidents)+len(list.Orphans)+len(list.Begun)+len(list.Changed) == 0
 }
 
 // readArchiveToo makes the archive the source of a list that has found nothing in etcd. It returns nil if none is known, or if
@@ -144,7 +164,7 @@ func (u *undeleter) addOlder(ctx context.Context, stretch *source.Stretch, list 
 	log, anyTime := u.deletions, u.filter
 	anyTime.Since, anyTime.Until = 0, 0
 	return stretch.EachOlder(ctx, u.start(), func(older source.Older) (err error) {
-		log, err = log.CompareOlder(ctx, older.Source, u.Etcd, older.Revision)
+		log, err = log.CompareOlder(ctx, older.Source, older.Revision)
 		if err != nil {
 			return err
 		}

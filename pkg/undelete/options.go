@@ -3,6 +3,7 @@ package undelete
 import (
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 )
 
@@ -24,7 +25,7 @@ type Selection struct {
 	Target Target
 	// Several chooses objects of any types: those of Names, or else all that was deleted in the period.
 	Several bool
-	Names   []Name
+	Names   []history.Name
 	// Manifests are the sources that have the Names, and UnreadFiles the errors of those that can't be read.
 	Manifests, UnreadFiles []string
 	Namespace              string // the one that the user has named, or ""

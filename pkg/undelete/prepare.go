@@ -11,9 +11,8 @@ import (
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -28,6 +27,11 @@ type Cautions struct {
 	PastAdmission    bool     // objects are written directly to etcd
 	// ForgottenFrom is the time from which etcd may forget the objects. It is zero if that is unknown, or a backup has them.
 	ForgottenFrom time.Time
+	// Terminating are the objects whose deletion has to end first. It destroys the disks of the Endangered volumes, unless
+	// their reclaim policy is changed in time. Protects means that [Run] tries that before anything else.
+	Terminating []Object
+	Endangered  []string
+	Protects    bool
 }
 
 // undeleter is one undelete, from its first read to its last check.
@@ -37,31 +41,27 @@ type undeleter struct {
 	core  coreclient.CoreV1Interface // nil without an API server
 	mode  writeMode
 
-	then      past.Source  // shows the target before its deletion, at revision
+	lists  bool // it began with List
+	filter history.Filter
+
+	then      past.Source  // has the past
 	closeThen func() error // nil until it is opened
-	revision  int64
-	end       int64     // see source.State
-	kept      time.Time // see source.State
-	fellBack  bool      // then is a backup that the user has not named
-	backupEnd int64     // the last revision of then, if that is a backup
+	running   bool         // then is the running etcd
+	fellBack  bool         // then is a backup that the user has not named
+	backupEnd int64        // the last revision of then, if that is a backup
+	revision  int64        // the one whose state comes back; 0 if each object has its own
+	deletedAt *time.Time   // of the one named object, if its value shows that
+	kept      time.Time    // see source.State
+	deletions *history.Log
+	choice    *history.Choice
 
-	// For objects of several types:
-	lists     bool // it began with List
-	filter    logFilter
-	deletions *deletionLog
-	running   bool // they were read from the running etcd
-	choice    *logChoice
+	held    *heldDeletion // set if objects are still being deleted
+	waited  bool          // the wait for them has begun
+	removed []Object      // from etcd, to end that deletion
 
-	waiting bool            // the user was asked whether to wait for a deletion
-	waited  *heldDeletion   // set if objects were still being deleted
-	going   registry.Object // the first of them
-	removed []Object        // from etcd, to end that deletion
-
-	lookedBack *lookBack // what was read for deletedBefore while the plan was made; may be nil
-
-	omitted     []omission // they belong to the target, and the plan lacks them
-	before      int64      // a revision before the deletions of the plan; 0 until there is one
-	forgettable bool       // some of the plan's objects are only in the history
+	omitted     []history.Omission // they belong to the target, and the plan lacks them
+	before      int64              // a revision before the deletions of the plan; 0 until there is one
+	forgettable bool               // some of the plan's objects are only in the history
 	written     bool
 	incomplete  bool // not all objects are back
 	unchecked   bool // the user has ended the check
@@ -70,11 +70,7 @@ type undeleter struct {
 func newUndeleter(o Options) *undeleter {
 	u := &undeleter{Options: o}
 	u.Target.Cancels, u.Spec.WritesBack = u.cancels(), true
-	u.filter = logFilter{Labels: o.Target.Selector.Labels, Names: o.Names, Releases: len(o.Manifests) > 0, All: o.All, Cancels: u.cancels()}
-	u.filter.Hidden = o.APIServer != nil
-	if o.Names == nil {
-		u.filter.Namespace = o.Namespace
-	}
+	u.filter = o.filter()
 	u.begin(o.Target.prefix)
 	return u
 }
@@ -85,18 +81,14 @@ func (u *undeleter) cancels() bool { return !u.ThroughAPI && u.APIServer == nil 
 // Prepare plans how the selected objects come back. It returns an error if they must not, or can't be found. The caller
 // closes the plan, whether it has run or not.
 //
-// Prepare changes the cluster only if objects are still being deleted, and the [User] agrees to wait for that.
+// Prepare changes nothing. If objects are still being deleted, the plan is the one that follows the end of that.
 func Prepare(ctx context.Context, o Options) (*Plan, error) {
 	u := newUndeleter(o)
 	if err := u.chooseMode(ctx); err != nil {
 		return nil, err
 	}
 	u.showMarks()
-	find := u.planOne
-	if o.Several {
-		find = u.planSeveral
-	}
-	plan, err := find(ctx)
+	plan, err := u.find(ctx)
 	if err == nil {
 		plan, err = u.complete(ctx, plan)
 	}
@@ -109,8 +101,13 @@ func Prepare(ctx context.Context, o Options) (*Plan, error) {
 // Writes reports whether there is anything to bring back.
 func (p *Plan) Writes() bool { return len(p.Objects)+len(p.NewUID) > 0 }
 
+// Acts reports whether [Run] changes the cluster. It protects endangered volumes even if nothing can come back.
+func (p *Plan) Acts() bool {
+	return p.Writes() || p.Cautions.Protects && len(p.Cautions.Endangered) > 0
+}
+
 // Cancelled returns the error for a plan that the user has declined.
-func (p *Plan) Cancelled() error { return errors.New("cancelled; " + p.undeleter.nothingDone()) }
+func (p *Plan) Cancelled() error { return errors.New("cancelled; nothing was changed") }
 
 // Close tells the [User] what is left to do, such as volumes that have kept another reclaim policy. It releases the backup.
 func (p *Plan) Close() error {
@@ -136,13 +133,6 @@ func (u *undeleter) close() error {
 	return u.closeThen()
 }
 
-func (u *undeleter) planner() planner {
-	return planner{
-		Target: u.Target, Etcd: u.Etcd, Then: u.then, Revision: u.revision, End: u.end, Choice: u.choice, Going: u.going,
-		Waited: u.waited, LooksBack: u.At.IsZero(),
-	}
-}
-
 // narrowed reports whether -n or -l leaves out some of the deletions.
 func (u *undeleter) narrowed() bool {
 	return u.Several && (u.filter.Namespace != "" || u.filter.Labels != nil)
@@ -151,16 +141,20 @@ func (u *undeleter) narrowed() bool {
 // complete turns a first plan into the one that the user sees.
 func (u *undeleter) complete(ctx context.Context, plan *Plan) (*Plan, error) {
 	accidents := u.separateAccidents()
+	plan, err := u.planAhead(ctx, plan)
+	if err != nil {
+		return nil, err
+	}
 	if u.narrowed() && len(plan.StillDeleted(Outcome{})) > 0 {
 		u.User.Warn(warning.Note(warning.Verdict, "some objects stay deleted; they may need others that -n or -l leaves out"))
 	}
-	if _, running := u.then.(Etcd); !running {
+	if !u.running {
 		_, u.backupEnd, _ = u.then.Bounds(ctx) // only for a hint
 	}
-	if err := u.findOmissions(ctx, plan); err != nil {
-		return nil, err
+	if u.choice != nil {
+		u.omitted = addOmissions(plan, u.choice.Omitted)
 	}
-	plan, err := u.offerOmissions(ctx, plan)
+	plan, err = u.offerOmissions(ctx, plan)
 	if err != nil {
 		return nil, err
 	}
@@ -179,10 +173,6 @@ func (u *undeleter) complete(ctx context.Context, plan *Plan) (*Plan, error) {
 	u.forgettable = len(plan.NewUID) > 0 || slices.ContainsFunc(plan.Objects, isGone)
 	if err := u.admit(ctx, plan); err != nil {
 		return nil, err
-	}
-	if u.DryRun && u.waited != nil {
-		u.User.Warn(warning.Note(warning.Cost,
-			"%s is still being deleted; without --dry-run, the command waits for that, and offers to end it if it is blocked", describeObject(u.going)))
 	}
 	plan.undeleter, plan.say, plan.step, plan.Cautions = u, u.noticeLine, u.User.Step, u.cautions(plan)
 	plan.At, plan.ByRevision = cmp.Or(u.kept, u.At.Time()), u.At.Revision() > 0
@@ -208,57 +198,16 @@ func isGone(o Object) bool { return o.Held == "" }
 func (u *undeleter) cautions(plan *Plan) Cautions {
 	c := Cautions{
 		RestartCollector: plan.Checked > 0 && u.mode == modeEtcdOnly,
-		OtherEtcds:       slices.DeleteFunc(slices.Clone(u.OtherEtcds), IsTransient),
+		OtherEtcds:       slices.DeleteFunc(slices.Clone(u.OtherEtcds), history.IsTransient),
 		PastAdmission:    u.mode != modeThroughAPI && len(plan.Objects) > 0,
 	}
 	if at := plan.DeletedAt; at != nil && !u.Spec.NamesBackup() && slices.ContainsFunc(plan.Objects, isGone) {
-		c.ForgottenFrom = at.Add(past.CompactionInterval)
+		c.ForgottenFrom = at.Add(u.remembered())
+	}
+	if u.held != nil {
+		c.Terminating, c.Endangered, c.Protects = u.held.objects, u.held.endangered, u.core != nil
 	}
 	return c
-}
-
-// findOmissions lets a plan name the missing objects that belong to its target, and that it lacks.
-func (u *undeleter) findOmissions(ctx context.Context, plan *Plan) error {
-	if u.choice != nil {
-		u.omitted = addOmissions(plan, u.choice.Omissions(plan))
-		return nil
-	}
-	unrelated := plan.Revision == 0 && !(Object{Object: plan.Target.Object}).holdsOthers() // each has its own deletion
-	if !u.At.IsZero() || plan.OtherCluster || unrelated {
-		return nil
-	}
-	found, err := deletedBefore(ctx, u.then, u.Etcd, plan, u.lookedBack)
-	if err != nil && ctx.Err() == nil && !errors.Is(err, past.ErrForgotten) { // the plan may have the only copy, so it goes on
-		u.warnOfEarlier(err)
-	}
-	u.omitted = addOmissions(plan, found)
-	return ctx.Err()
-}
-
-func (u *undeleter) warnOfEarlier(cause error) {
-	u.User.Warn(warning.Advisory(warning.Detour, "it is not known whether more was deleted just before: %s", etcd.Shorten(cause)))
-}
-
-// offerOmissions asks whether what was deleted just before the target comes back too, and returns the plan to go on with.
-func (u *undeleter) offerOmissions(ctx context.Context, plan *Plan) (*Plan, error) {
-	objects, more := earlierDeletions(u.Target.prefix, u.omitted)
-	if len(objects) == 0 || plan.OtherCluster || u.User.Include == nil {
-		return plan, nil
-	}
-	wanted, err := u.User.Include(ctx, plan.Target, objects)
-	if !wanted || err != nil {
-		return plan, err
-	}
-	var wider *Plan
-	if err = u.refresh(ctx); err == nil {
-		wider, err = plan.replanWith(ctx, more, u.Etcd)
-	}
-	if err != nil { // the first plan may have the only copy of its objects
-		u.User.Warn(warning.Shortfall("the plan goes on without them: %s", etcd.Shorten(err)))
-		return plan, ctx.Err()
-	}
-	u.omitted = addOmissions(wider, slices.DeleteFunc(u.omitted, func(o omission) bool { return more.Target.Is(o.Object.Object) }))
-	return wider, nil
 }
 
 // withoutUnreadable returns a plan that writes no value of which it is known that the API server can't read it.
@@ -322,9 +271,28 @@ func (u *undeleter) admit(ctx context.Context, plan *Plan) error {
 	for _, left := range refused {
 		if left.Object.Object == plan.Target.Object {
 			u.nameRest()
-			refusal := fmt.Errorf("%s, because the API server refused %s in a dry run: %s", u.nothingDone(), plan.Target.Describe(), left.Reason)
+			refusal := fmt.Errorf("nothing was changed, because the API server refused %s in a dry run: %s", plan.Target.Describe(), left.Reason)
 			return command.WithHint(refusal, "remove the cause, then run this again: %s", u.same())
 		}
 	}
 	return err
+}
+
+// remembered returns how long etcd keeps a change at least. That is the usual time, unless its history is known to be shorter.
+func (u *undeleter) remembered() time.Duration {
+	if l := u.deletions; l != nil && l.Compacted && !l.End.IsZero() {
+		return min(l.End.Sub(l.TimeOf(l.From)), past.CompactionInterval)
+	}
+	return past.CompactionInterval
+}
+
+// separateAccidents returns the accidents of a period that the user has chosen, or nil unless there are several.
+func (u *undeleter) separateAccidents() *Deletions {
+	if !u.Several || u.lists || u.Names != nil {
+		return nil
+	}
+	if all := u.listing(); len(all.Accidents) > 1 {
+		return all
+	}
+	return nil
 }

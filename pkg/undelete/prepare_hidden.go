@@ -1,6 +1,7 @@
 package undelete
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -59,6 +60,9 @@ func (u *undeleter) noteHidden(ctx context.Context, plan *Plan) error {
 			plan.NewUID[i].Reason = reason.Of(reason.OwnerUnseen, left.owners()[0].Kind, left.owners()[0].Name)
 		}
 	}
+	if u.Several && u.Names == nil {
+		plan.Unread = u.unreadTypes()
+	}
 	if u.Several || u.Target.Selector.Labels != nil && u.At.IsZero() {
 		u.noteGaps(min(plan.kept.Revision, u.filter.Since), false)
 	}
@@ -79,6 +83,27 @@ func (u *undeleter) noteHidden(ctx context.Context, plan *Plan) error {
 		u.User.Warn(warning.Shortfall("objects of these types may be missing, because they can't be read: %s", strings.Join(unread, ", ")))
 	}
 	return err
+}
+
+// unreadTypes returns the types that the API server doesn't list, Kubernetes' own first. If only one namespace is read, those
+// without a namespace don't count.
+func (u *undeleter) unreadTypes() []string {
+	if u.APIServer == nil {
+		return nil
+	}
+	var builtIn, custom []string
+	for _, unread := range u.APIServer.Unread() {
+		switch {
+		case apiserver.IsElsewhere(unread), !unread.Namespaced && cmp.Or(u.Namespace, u.APIServer.Namespace()) != "":
+		case strings.Contains(unread.Type, "."):
+			custom = append(custom, unread.Type)
+		case (Object{Object: registry.Object{Resource: unread.Type}}).holdsData(): // nothing else has their content
+			builtIn = slices.Insert(builtIn, 0, unread.Type)
+		default:
+			builtIn = append(builtIn, unread.Type)
+		}
+	}
+	return slices.Concat(builtIn, custom)
 }
 
 // mayHaveUnseenOwner reports whether an object that the plan takes for ownerless may have an owner of a type that is not read.

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
@@ -17,7 +18,7 @@ import (
 // judgeReplaced is judge for an object whose key has another one now. A claim's data may still be on its old volume.
 func (w *world) judgeReplaced(ctx context.Context, o *Object, now past.KeyValue) (*Left, error) {
 	left := o.replaced(now, w.target.Object == o.Object)
-	if o.Group != "" || o.Resource != claimType || left.Reason.Code == reason.ReplacedEncrypted {
+	if o.Group != "" || o.Resource != claimType || left.Reason.Code != reason.ExistsAgain && left.Reason.Code != reason.Replaced {
 		return &left, nil
 	}
 	claim, err := registry.Decode(o.stored.Value)
@@ -53,9 +54,14 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 	left := Left{Object: *o, Reason: reason.Of(reason.ExistsAgain)}
 	after, afterErr := registry.Decode(now.Value)
 	byHand := afterErr == nil && len(after.GetOwnerReferences()) == 0
-	made := o.meta != nil && metav1.GetControllerOf(o.meta) != nil && !o.holdsData() && !byHand
+	made := o.meta != nil && metav1.GetControllerOf(o.meta) != nil
+	disposable := made && history.IsReplaceable(o.Object) && !byHand
 	routes := o.Group == "" && (o.Resource == "endpoints" || o.Resource == "ipaddresses")
-	if made || routes || rank(o.Object) == rank(registry.Object{Resource: madeAtOnce}) {
+	if disposable || routes || rank(o.Object) == rank(registry.Object{Resource: madeAtOnce}) {
+		return left
+	}
+	if afterErr == nil && after.GetDeletionTimestamp() != nil {
+		left.Reason = reason.Of(reason.ReplacedTerminating)
 		return left
 	}
 	before, beforeErr := registry.Decode(o.stored.Value)

@@ -45,11 +45,10 @@ func Run(ctx context.Context, plan *Plan) (*Result, error) {
 	if u.DryRun {
 		return result, nil
 	}
-	if plan.Writes() {
-		if err := u.bringBack(ctx, plan, result); err != nil {
-			return nil, err
-		}
+	if err := u.carryOut(ctx, result); err != nil {
+		return nil, err
 	}
+	plan = result.Plan
 	done := *cmp.Or(result.Outcome, &Outcome{})
 	result.Missing = plan.StillDeleted(done)
 	for _, o := range result.DeletedAgain {
@@ -71,6 +70,28 @@ func Run(ctx context.Context, plan *Plan) (*Result, error) {
 	return result, errors.Join(err, u.stillDeleted(plan, done))
 }
 
+// carryOut waits for the deletions that have not ended, and brings the objects of the result's plan back.
+func (u *undeleter) carryOut(ctx context.Context, result *Result) (err error) {
+	if !result.Plan.Acts() {
+		return nil
+	}
+	if u.held == nil {
+		return u.bringBack(ctx, result.Plan, result)
+	}
+	var early Result
+	result.Plan, early, err = u.await(ctx, result.Plan)
+	if err == nil && result.Plan.Writes() {
+		err = u.bringBack(ctx, result.Plan, result)
+	}
+	if err != nil {
+		return err
+	}
+	result.Outcome = cmp.Or(result.Outcome, &Outcome{})
+	result.Outcome.Written, result.Outcome.Took = result.Outcome.Written+early.Outcome.Written, result.Outcome.Took+early.Outcome.Took
+	result.Plan.Objects = slices.Concat(early.Plan.Objects, result.Plan.Objects)
+	return nil
+}
+
 // bringBack writes the objects and checks them. It fills in what happened.
 func (u *undeleter) bringBack(ctx context.Context, plan *Plan, result *Result) error {
 	servers, err := u.Clients.Servers()
@@ -78,7 +99,8 @@ func (u *undeleter) bringBack(ctx context.Context, plan *Plan, result *Result) e
 		return err
 	}
 	run := &writeRun{
-		planner: u.planner(), Plan: plan, Mode: u.mode, Core: u.core, API: u.Clients.API, Servers: servers, Early: u.Early, Report: u.report, Log: u.Log,
+		Target: plan.Target, Etcd: u.Etcd, Waited: u.held, Plan: plan,
+		Mode: u.mode, Core: u.core, API: u.Clients.API, Servers: servers, Early: u.Early, Report: u.report, Log: u.Log,
 	}
 	u.User.Step("bringing the objects back")
 	if u.APIServer != nil {

@@ -76,7 +76,7 @@ func TestSelected(t *testing.T) {
 		t.Errorf("as it was before the last ones were deleted: %+v, %v", old, err)
 	}
 	for _, selector := range []Selector{{Labels: labels.SelectorFromSet(labels.Set{"app": "none"})}, {Names: []string{"first", "none"}}} {
-		if _, err := c.planSelected(deployments, selector, 0); !errors.Is(err, past.ErrNotDeleted) || !strings.Contains(err.Error(), "since revision 1") {
+		if _, err := c.planSelected(deployments, selector, 0); !errors.Is(err, past.ErrNotDeleted) || !strings.Contains(err.Error(), "between revisions 1 and") {
 			t.Errorf("%s: %v", selector, err)
 		}
 	}
@@ -97,8 +97,7 @@ func TestSelected(t *testing.T) {
 
 	c.delete(first...)
 	c.delete(second[0])
-	everywhere := NewTarget("/registry", "apps", registry.Object{Resource: "deployments"})
-	plan, err = c.planSelected(everywhere, Selector{Names: []string{"first", "second"}}, 0)
+	plan, err = c.planSelected(deployments, Selector{Names: []string{"first", "second"}}, 0)
 	if err != nil || len(plan.Objects) != 3 {
 		t.Errorf("by their names: %+v, %v", plan, err)
 	}

@@ -1,7 +1,6 @@
 package undelete
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,34 +24,36 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// heldDeletion is a namespace or a definition whose deletion has ended, with what was in it.
+// heldDeletion is deletions that have not ended, with all that they will remove.
 type heldDeletion struct {
-	past.Source // the source to plan from
-	Revision    int64
-	// Removed are the APIServices that were removed to end the deletion.
+	// Removed are the APIServices that were removed to end them.
 	Removed []registry.Object
 
-	target   Target
-	pending  []string        // the keys of the target's objects
-	ahead    bool            // see awaitAhead
-	held     map[string]bool // the keys in memory
-	values   []past.KeyValue // of these keys
-	owned    map[string]bool // see ownedBy
-	volumes  coreclient.PersistentVolumeInterface
-	retained []string           // volumes whose policy was Delete
-	other    *Blocker           // see blockers
-	said     string             // the last refusal to end the deletion
-	safe     map[types.UID]bool // see lost
+	live    past.Source // the running etcd
+	objects []Object    // that are being deleted
+	target  Target      // the same
+	pending []string    // their keys
+	ahead   bool        // see asIfEnded
+
+	values []past.KeyValue
+	readAt map[string]int64 // by key, a revision at which it had that value
+	late   map[string]bool  // the keys of the marked values that have no earlier one
+	owned  map[string]bool  // see ownedBy
+
+	volumes    coreclient.PersistentVolumeInterface
+	endangered []string // the volumes whose disks the deletions would destroy
+	retained   []string // those of them whose policy is Retain now
+
+	other *Blocker           // see blockers
+	said  string             // the last refusal to end the deletion
+	safe  map[types.UID]bool // see lost
 }
 
-// waitOptions configures [awaitDeletion].
+// waitOptions configure the wait for a deletion.
 type waitOptions struct {
-	Revision int64                                // to bring back; 0 means the last one before the deletion
-	Volumes  coreclient.PersistentVolumeInterface // nil if there is no API server
-	// Agree is called once everything has been read, because etcd may compact the data while the user decides.
-	Agree func() error
-	Say   func(string) // gets what holds the deletion up
-	Step  func(string) // gets what is being waited for; may be nil
+	Volumes coreclient.PersistentVolumeInterface // nil if there is no API server
+	Say     func(string)                         // gets what holds the deletion up
+	Step    func(string)                         // gets what is being waited for
 	// Unprotected gets the volumes whose disks the deletion destroys, because their policy could not be changed.
 	Unprotected func(volumes []string)
 	// Blocked asks whether to remove what has blocked the deletion for a while. It is not called while a volume is
@@ -63,53 +64,54 @@ type waitOptions struct {
 	Preview previewFunc
 }
 
-// checkTerminating returns ErrTerminating if the target is being deleted right now.
-func checkTerminating(ctx context.Context, live past.Source, target Target) error {
-	now, err := past.Get(ctx, live, target.key, 0)
-	if err == nil && deletedAt(now) != nil {
-		return fmt.Errorf("%w: %s", ErrTerminating, target.Name)
-	}
-	return err
-}
-
-// awaitDeletion waits until a terminating namespace, a definition or [Several] objects are gone, because anything written back
-// earlier would be deleted again. It keeps their contents in memory, and can end a deletion that is blocked. It also sets
-// their volumes to Retain, because the Delete policy would destroy the disks; [heldDeletion.Release] undoes that.
-// If it fails after it may have changed something, it returns its result too.
-func awaitDeletion(ctx context.Context, s past.Source, target Target, o waitOptions) (*heldDeletion, error) {
-	w, err := hold(ctx, s, target, o.Revision)
-	if err == nil {
-		err = o.Agree()
-	}
-	if err != nil {
-		return nil, err
-	}
+// protect sets the volumes to Retain, because the policy Delete would destroy their disks. [heldDeletion.Release] undoes that.
+func (w *heldDeletion) protect(ctx context.Context, o waitOptions) error {
 	w.volumes = o.Volumes
 	if err := w.retain(ctx); err != nil {
 		o.Say(warning.AdvisoryLine(warning.Detour, "%s", err))
 	}
-	if o.Unprotected != nil {
-		if volumes, err := w.unprotected(ctx, s); err != nil {
-			return w, err
-		} else if len(volumes) > 0 {
+	return retry(ctx, o.Say, func() error {
+		volumes, err := w.unprotected(ctx)
+		if len(volumes) > 0 {
 			o.Unprotected(volumes)
 		}
+		return err
+	})
+}
+
+// await waits for the deletions, and can end one that is blocked. It gives up on other objects than namespaces and definitions
+// after a while. Of those it returns the remaining ones, if they take long.
+func (w *heldDeletion) await(ctx context.Context, o *waitOptions) (remaining []registry.Object, err error) {
+	what := etcd.Count(len(w.objects), "object")
+	if holders := holdersOf(w.objects); len(holders) > 0 {
+		what = NameSome(holders)
 	}
-	if o.Step != nil {
-		o.Step(fmt.Sprintf("waiting until the deletion of %s has ended", cmp.Or(target.Name, etcd.Count(len(w.pending), "object"))))
+	o.Step("waiting until the deletion of " + what + " has ended")
+	going, err := w.untilGone(ctx, o)
+	if err != nil {
+		return nil, err
 	}
-	if err := w.untilGone(ctx, s, o); err != nil {
-		return w, err
+	before := holdersOf(w.objects)
+	w.objects = slices.DeleteFunc(slices.Clone(w.objects), func(o Object) bool {
+		return !slices.ContainsFunc(going, func(kv past.KeyValue) bool { return kv.Key == o.stored.Key })
+	})
+	w.pending = keysOf(w.objects)
+	for _, holder := range holdersOf(w.objects) {
+		remaining = append(remaining, holder.Object)
 	}
-	if !target.has(namespaces) && !target.has(crds) {
-		return w, nil
+	if len(remaining) == len(before) {
+		return remaining, nil
 	}
-	return w, deadline.Sleep(ctx, limitsOf(ctx).Settle)
+	return remaining, deadline.Sleep(ctx, limitsOf(ctx).Settle)
+}
+
+func holdersOf(objects []Object) []Object {
+	return slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return !o.holdsOthers() })
 }
 
 // going returns the target's objects that are still being deleted. One that someone has recreated is not among them.
-func (w *heldDeletion) going(ctx context.Context, s past.Source) (going []past.KeyValue, err error) {
-	now, err := s.Newest(ctx, w.pending)
+func (w *heldDeletion) going(ctx context.Context) (going []past.KeyValue, err error) {
+	now, err := w.live.Newest(ctx, w.pending)
 	for _, key := range w.pending {
 		if kv, exists := now[key]; exists && deletedAt(&kv) != nil {
 			going = append(going, kv)
@@ -118,19 +120,21 @@ func (w *heldDeletion) going(ctx context.Context, s past.Source) (going []past.K
 	return going, err
 }
 
-func (w *heldDeletion) untilGone(ctx context.Context, s past.Source, o waitOptions) error {
+// untilGone returns the objects that are still being deleted when [heldDeletion.await] ends.
+func (w *heldDeletion) untilGone(ctx context.Context, o *waitOptions) (going []past.KeyValue, err error) {
 	var blockers []Blocker
-	limit := limitsOf(ctx)
-	since, report, look := time.Now(), time.Now().Add(limit.Stuck/4), time.Now()
+	limit, began := limitsOf(ctx), time.Now()
+	since, report, look := began, began.Add(limit.Stuck/4), began
+	hopeless := false // the blockers can't be removed
 	for {
-		var going []past.KeyValue
 		err := retry(ctx, o.Say, func() (err error) {
-			if going, err = w.going(ctx, s); err != nil || len(going) == 0 || time.Now().Before(look) {
+			going, err = w.going(ctx)
+			if err != nil || len(going) == 0 || time.Now().Before(look) {
 				return err
 			}
-			found, err := w.blockers(ctx, s, going)
+			found, err := w.blockers(ctx, w.live, going)
 			if !slices.EqualFunc(found, blockers, func(a, b Blocker) bool { return a.Object == b.Object }) {
-				since = time.Now()
+				since, hopeless = time.Now(), o.Blocked == nil
 			}
 			blockers, look = found, time.Now().Add(limit.Stuck/4)
 			return err
@@ -139,33 +143,38 @@ func (w *heldDeletion) untilGone(ctx context.Context, s past.Source, o waitOptio
 			object, _ := w.target.parse(kv.Key)
 			return Object{Object: object}.holdsOthers()
 		})
-		if err != nil || len(going) == 0 || holder < 0 && time.Since(since) > limit.Grace {
-			return err
+		over := time.Since(since) > limit.Grace
+		if holder >= 0 { // an operator that came back before its blockers are removed would finalize them
+			over = time.Since(began) > limit.Grace && (len(blockers) == 0 || hopeless)
+		}
+		if err != nil || len(going) == 0 || over {
+			return going, err
 		}
 		if time.Now().After(report) {
 			report = time.Now().Add(limit.Stuck * 3 / 2)
 			o.Say("still waiting: " + w.describe(going[max(holder, 0)]) + w.howToEnd(blockers))
 		}
 		if len(blockers) > 0 && time.Since(since) > limit.Stuck && o.Blocked != nil {
-			removed, err := w.unblock(ctx, s, &o, blockers)
+			removed, err := w.unblock(ctx, w.live, o, blockers)
 			if err != nil {
-				return err
+				return nil, err
 			}
+			hopeless = !removed
 			if removed || holder >= 0 {
 				since = time.Now()
 			}
 		}
 		if err := deadline.Sleep(ctx, time.Second); err != nil {
-			return err
+			return nil, err
 		}
 	}
 }
 
+// with returns the target with more objects.
 func (t Target) with(objects []registry.Object) Target {
-	t.chosen = maps.Clone(t.chosen)
-	for _, o := range objects {
-		t.chosen[o] = true
-	}
+	chosen := Several(t.prefix, objects).chosen
+	maps.Copy(chosen, t.chosen)
+	t.chosen = chosen
 	return t
 }
 
@@ -203,9 +212,9 @@ func (w *heldDeletion) destroys(volume *corev1.PersistentVolume) bool {
 }
 
 // unprotected returns the volumes in etcd whose disks the deletion destroys. One that can't be read may be among them.
-func (w *heldDeletion) unprotected(ctx context.Context, s past.Source) (names []string, err error) {
+func (w *heldDeletion) unprotected(ctx context.Context) (names []string, err error) {
 	directory := w.target.prefix + "persistentvolumes"
-	for kv, err := range s.Range(ctx, past.Span{From: directory + "/", End: directory + "0"}, 0) {
+	for kv, err := range w.live.Range(ctx, past.Span{From: directory + "/", End: directory + "0"}, 0) {
 		if past.IsUnread(err) {
 			return w.claimedVolumes(), nil
 		}
@@ -306,7 +315,7 @@ func (w *heldDeletion) claimStays(ctx context.Context, claim *corev1.ObjectRefer
 		return false, nil
 	}
 	key := registry.Key(w.target.prefix, "", registry.Object{Resource: "persistentvolumeclaims", Namespace: claim.Namespace, Name: claim.Name})
-	now, err := w.Newest(ctx, []string{key})
+	now, err := w.live.Newest(ctx, []string{key})
 	kv, exists := now[key]
 	return exists && deletedAt(&kv) == nil, err
 }

@@ -148,6 +148,8 @@ type Plan struct {
 	OtherCluster bool `json:"otherCluster,omitempty"`
 	// ByAPIServer means that the objects were read without access to etcd, and all come back as copies, with new UIDs.
 	ByAPIServer bool `json:"byAPIServer,omitempty"`
+	// Unread are the types that could not be listed for a period. Their deleted objects are missing from the plan.
+	Unread []string `json:"unread,omitempty"`
 
 	Cautions Cautions `json:"-"`
 	// At is the time of the state that comes back, if the user has named one, or if it is from a backup. ByRevision

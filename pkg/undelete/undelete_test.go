@@ -29,8 +29,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
 )
 
@@ -102,19 +104,53 @@ func (c *cluster) now() map[string]string {
 	return found
 }
 
-// planFrom plans for a target at a revision of a running etcd, or else before its deletion. It doesn't wait.
-func planFrom(ctx context.Context, live past.Source, target Target, revision int64) (*Plan, error) {
-	kept, err := findKept(ctx, live, live, target, revision)
-	if err != nil {
-		return nil, err
-	}
-	return kept.Plan(ctx, live)
+// quietUndeleter reads a running etcd for a user who hears nothing.
+func quietUndeleter(live Etcd, selection Selection) *undeleter {
+	env := Env{Etcd: live, Flags: Flags{Backup: func(source.Spec) []string { return nil }}, User: User{Warn: func(warning.Warning) {}}}
+	return newUndeleter(Options{Env: env, Selection: selection})
 }
 
-// planAfter plans from only what a wait has kept in memory.
-func (c *cluster) planAfter(waited *heldDeletion, target Target) (*Plan, error) {
-	live := past.Live{Client: c.client}
-	return keptObjects{Target: target, Then: live, Revision: waited.Revision, Waited: waited}.Plan(c.Context(), live)
+// planFrom plans for a target at a revision of a running etcd, or else before its deletion. It doesn't wait.
+func planFrom(ctx context.Context, live past.Source, target Target, revision int64) (*Plan, error) {
+	u := quietUndeleter(splitEtcd{Source: live}, Selection{Target: target, At: When{Moment: source.AtRevision(revision)}})
+	u.Target.Cancels = target.Cancels
+	return u.find(ctx)
+}
+
+// heldPlan is a deletion that has not ended, and the plan for the time after it.
+type heldPlan struct {
+	*heldDeletion
+	shown *Plan
+}
+
+func (c *cluster) hold(target Target) heldPlan {
+	c.Helper()
+	u := quietUndeleter(past.Live{Client: c.client}, Selection{Target: target})
+	plan, err := u.find(c.Context())
+	if err == nil {
+		plan, err = u.planAhead(c.Context(), plan)
+	}
+	if err != nil || u.held == nil {
+		c.Fatalf("nothing is held: %v", err)
+	}
+	return heldPlan{u.held, plan}
+}
+
+// wait protects the volumes, and waits for the deletion.
+func (h heldPlan) wait(ctx context.Context, o waitOptions) error {
+	if o.Step == nil {
+		o.Step = func(string) {}
+	}
+	if err := h.protect(ctx, o); err != nil {
+		return err
+	}
+	_, err := h.await(ctx, &o)
+	return err
+}
+
+// planAfter plans from what is in memory.
+func (c *cluster) planAfter(h heldPlan) (*Plan, error) {
+	return h.shown.replanWith(c.Context(), keptObjects{Waited: h.heldDeletion}, past.Live{Client: c.client})
 }
 
 func (c *cluster) plan(target Target) *Plan {
@@ -728,15 +764,14 @@ func TestAwaitNamespaceThatIsMadeAgain(t *testing.T) {
 	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", DeletionTimestamp: &metav1.Time{Time: time.Now()}}})
 	ctx, cancel := context.WithTimeout(c.Context(), 30*time.Second)
 	defer cancel()
-	waited, err := awaitDeletion(ctx, &interrupted{Live: past.Live{Client: c.client}}, shop, waitOptions{Say: func(string) {}, Agree: func() error {
-		c.delete("secrets/shop/s", "namespaces/shop")
-		c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "new"}})
-		return nil
-	}})
-	if err != nil {
+	waited := c.hold(shop)
+	waited.live = &interrupted{Live: past.Live{Client: c.client}}
+	c.delete("secrets/shop/s", "namespaces/shop")
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "new"}})
+	if err := waited.wait(ctx, waitOptions{Say: func(string) {}}); err != nil {
 		t.Fatal(err)
 	}
-	plan, err := c.planAfter(waited, shop)
+	plan, err := c.planAfter(waited)
 	if err != nil || len(plan.Objects) != 1 || len(plan.Left) != 1 {
 		t.Errorf("got %+v, %v", plan, err)
 	}
@@ -794,13 +829,13 @@ func TestAwait(t *testing.T) {
 		}
 	}()
 	hear := func(text string) { waiting <- text }
-	wait := waitOptions{Volumes: volumes, Agree: func() error { return nil }, Say: hear, Step: hear}
-	waited, err := awaitDeletion(c.Context(), past.Live{Client: c.client}, shop, wait)
-	if err != nil {
+	wait := waitOptions{Volumes: volumes, Say: hear, Step: hear}
+	waited := c.hold(shop)
+	if err := waited.wait(c.Context(), wait); err != nil {
 		t.Fatal(err)
 	}
 	<-ended
-	plan, err := c.planAfter(waited, shop)
+	plan, err := c.planAfter(waited)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
@@ -21,8 +22,10 @@ type world struct {
 	target    Target
 	then, now int64
 	lost      []*Object
-	guessed   map[string]bool // the keys of encrypted objects that probably belong to the target
-	waited    bool            // the deletions that were under way had time to end
+	guessed   map[string]bool    // the keys of encrypted objects that probably belong to the target
+	remaining []registry.Object  // see keptObjects
+	postponed map[types.UID]bool // the objects that wait for them
+	waited    bool               // the deletions that were under way had time to end
 
 	unreadable map[string]bool // the keys of the values that the API servers are known not to read
 
@@ -36,11 +39,6 @@ type world struct {
 	namespaces  map[string]bool          // whether they exist
 	definitions map[string]*unstructured.Unstructured
 	alone       map[string]bool // by directory and encryption key: whether all existing values use other keys
-}
-
-// IsTransient reports whether the control plane constantly rewrites objects of a type.
-func IsTransient(resource string) bool {
-	return slices.Contains([]string{"events", "leases", "masterleases", "peerserverleases"}, resource)
 }
 
 func (w *world) add(lost past.Lost) { w.lost = append(w.lost, w.target.lostObject(lost)) }
@@ -57,7 +55,7 @@ func (t Target) lostObject(lost past.Lost) *Object {
 // lasts reports whether a key is that of an object which can come back.
 func (t Target) lasts(key string) bool {
 	o, ok := t.parse(key)
-	return ok && (o.Group != "" || !IsTransient(o.Resource))
+	return ok && (o.Group != "" || !history.IsTransient(o.Resource))
 }
 
 // all returns the span of all the API servers' keys.
@@ -187,7 +185,7 @@ func (w *world) living(ctx context.Context, objects []*Object) (map[types.UID]bo
 				if o.Namespace == "" {
 					anywhere[owner.Name] = append(anywhere[owner.Name], owner.UID)
 				}
-				for _, name := range ownerNames(o.Namespace, []metav1.OwnerReference{owner}) {
+				for _, name := range history.OwnerNames(o.Namespace, []metav1.OwnerReference{owner}) {
 					named[name] = reference{owner.UID, o.stored.ModRevision}
 				}
 				for _, at := range []place{{o.Namespace, owner.Name}, {"", owner.Name}} {
@@ -243,6 +241,17 @@ func (w *world) leaveOpenShift(ctx context.Context, plan *Plan) error {
 		o := Object{stored: lost}
 		o.Object, _ = registry.ParseKey([]byte(lost.Key))
 		plan.Left = append(plan.Left, Left{Object: o, Reason: reason.Of(reason.OpenShift)})
+	}
+	return nil
+}
+
+// read reads all objects that were deleted, or are being deleted: each may belong to the target through others.
+func (w *world) read(ctx context.Context) error {
+	for lost, err := range past.GoneOrGoing(ctx, w.source, w.target.all(), w.then, w.now, w.target.lasts) {
+		if err != nil {
+			return err
+		}
+		w.add(lost)
 	}
 	return nil
 }

@@ -31,9 +31,11 @@ const (
 
 // writeRun brings back the objects of a plan. Call Write, and then Check.
 type writeRun struct {
-	planner // that has made Plan
-	Plan    *Plan
-	Mode    writeMode
+	Target Target
+	Etcd   Etcd
+	Waited *heldDeletion // nil unless there was a wait
+	Plan   *Plan
+	Mode   writeMode
 
 	Core    coreclient.CoreV1Interface // needed only for modeDirect
 	API     func() (API, error)        // not called for modeEtcdOnly

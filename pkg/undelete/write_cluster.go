@@ -82,19 +82,3 @@ func checkRevision(ctx context.Context, api API, live past.Source) error {
 	}
 	return &otherEtcdError{fmt.Sprintf("it is at revision %d and the API server at %d, so it may be a restored copy", after, served)}
 }
-
-// checkSameCluster returns [ErrOtherCluster] if a source is known to be of another cluster than the running etcd.
-func checkSameCluster(ctx context.Context, then, live past.Source, prefix string) error {
-	var systems [2]*metav1.PartialObjectMetadata
-	for i, s := range []past.Source{then, live} {
-		kv, err := past.Get(ctx, s, systemKey(prefix), 0)
-		if err != nil || kv == nil {
-			return err
-		}
-		systems[i], _ = registry.Metadata(kv.Value) // the plan reports one that is encrypted
-	}
-	if systems[0] != nil && systems[1] != nil && systems[0].UID != systems[1].UID {
-		return ErrOtherCluster
-	}
-	return nil
-}

@@ -106,13 +106,13 @@ func (c *copying) customResources(ctx context.Context) (more keptObjects, err er
 	for _, o := range orderOf(plan, modeThroughAPI).before {
 		revision := plan.kept.Revision
 		if o.holdsOthers() {
-			revision = c.revisionOf(plan, o)
+			revision = plan.revisionOf(o)
 		}
 		roots[revision] = append(roots[revision], o.Object)
 	}
 	for _, revision := range slices.Sorted(maps.Keys(roots)) { // as it was before anything happened
 		w := &world{source: c.Etcd, target: Several(c.Target.prefix, roots[revision]), then: revision, now: head}
-		if err := w.read(ctx, nil); err != nil {
+		if err := w.read(ctx); err != nil {
 			return more, err
 		}
 		for _, o := range w.belong() {

@@ -11,11 +11,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
-// This part of the package does for copied definitions what [deletedBefore] does for a plan. The API server shows their objects
+// This part of the package does for copied definitions what the log does for other objects. The API server shows their objects
 // only once they are back, and then has no changes of them, but only lists.
 
 // leaveEarlier names the custom resources that were deleted just before their definitions. The plan has not shown them, so they
@@ -25,16 +26,16 @@ func (c *copying) leaveEarlier(ctx context.Context, definitions []Object) {
 		return
 	}
 	plan, found := c.run.Plan, make([][]Object, len(definitions))
-	first := c.revisionOf(plan, definitions[0])
+	first := plan.revisionOf(definitions[0])
 	for _, o := range definitions {
-		first = min(first, c.revisionOf(plan, o))
+		first = min(first, plan.revisionOf(o))
 	}
 	start, err := c.accidentStart(ctx, first)
 	var group errgroup.Group
 	group.SetLimit(8)
 	for i, o := range definitions {
 		group.Go(func() (err error) {
-			found[i], err = c.goneBetween(ctx, o, start, c.revisionOf(plan, o))
+			found[i], err = c.goneBetween(ctx, o, start, plan.revisionOf(o))
 			return err
 		})
 	}
@@ -80,10 +81,10 @@ func (c *copying) goneBetween(ctx context.Context, definition Object, start, rev
 
 // accidentStart returns the revision that is a gap before another, or before the user's period if that begins earlier.
 func (c *copying) accidentStart(ctx context.Context, revision int64) (int64, error) {
-	start := revision - gapRevisions
+	start := int64(0)
 	if clock, err := past.FindClock(ctx, c.Etcd, c.Target.prefix); err == nil {
 		if at, err := clock.TimeOf(ctx, revision); err == nil {
-			start, _ = clock.RevisionAt(ctx, at.Add(-gap)) // 0 if that is before the history
+			start, _ = clock.RevisionAt(ctx, at.Add(-history.Gap)) // 0 if that is before the history
 		}
 	}
 	if c.filter.Since > 0 {

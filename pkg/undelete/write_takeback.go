@@ -150,7 +150,7 @@ func namesOf(objects []Object) map[registry.Object]bool {
 // takeBack removes the objects that are still as this run has written them, and returns those. It ends when it has seen the
 // result.
 func (r *writeRun) takeBack(ctx context.Context, objects []Object) (removed []Object, err error) {
-	_, planned := r.Plan.goingObjects()
+	planned := r.Plan.kept.Seen
 	own, tried := objects, map[string]bool{}
 	for try := 1; try <= removeTries; try++ {
 		var now map[string]past.KeyValue

@@ -75,9 +75,9 @@ func deletedShop(t *testing.T) (*writeRun, *clientv3.Client) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &writeRun{planner: planner{Target: shop, Etcd: live, Then: live}, Report: func(progress) {}, Log: slog.New(slog.DiscardHandler)}
+	r := &writeRun{Target: shop, Etcd: live, Report: func(progress) {}, Log: slog.New(slog.DiscardHandler)}
 	r.API = func() (API, error) { return API{}, errForbidden }
-	r.Plan, err = r.First(t.Context(), waitPlanning{})
+	r.Plan, err = planFrom(t.Context(), live, shop, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,20 +201,5 @@ func TestCollectedAfterCompaction(t *testing.T) {
 	back, err := raw.Get(ctx, configMaps+"lost", clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	if err != nil || len(back.Kvs) != 1 || string(back.Kvs[0].Key) != configMaps+"lost-to-collector" {
 		t.Errorf("got %v, %v", back, err)
-	}
-}
-
-// A namespace that is still being deleted is waited for only if the caller can ask, and the user agrees.
-func TestFirstPlanOfATerminatingNamespace(t *testing.T) {
-	t.Parallel()
-	r, raw := deletedShop(t)
-	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "second"}}
-	etcdtest.Put(t, raw, shop.Key(), string(registrytest.Stored(t, namespace)))
-	namespace.DeletionTimestamp = new(metav1.Now())
-	etcdtest.Put(t, raw, shop.Key(), string(registrytest.Stored(t, namespace)))
-	errNo := errors.New("no")
-	declined := waitPlanning{waitOptions: waitOptions{Agree: func() error { return errNo }}}
-	if _, err := r.First(t.Context(), declined); !errors.Is(err, errNo) || r.Waited != nil {
-		t.Errorf("%v, want %v", err, errNo)
 	}
 }

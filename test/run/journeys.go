@@ -68,7 +68,7 @@ func featureSteps() []step {
 		feature("agent", "the agent's takeover", agent, []call{agent},
 			"pkg/agent/ pkg/cmd/agent/ pkg/backup/ test/e2e/agent"),
 		feature("undelete", "undelete, history, revert and at", journeys("UndeleteNamespace"), []call{journeys(undeleteCore)},
-			"pkg/undelete/ pkg/past/ pkg/registry/ pkg/cmd/past/ test/e2e/undelete"),
+			"pkg/undo/ pkg/past/ pkg/registry/ pkg/cmd/past/ test/e2e/undelete"),
 		feature("maintain", "member, defrag, and a full etcd", journeys("FullNeedsOnlyAKubeconfig"), []call{journeys(maintainCore)},
 			"pkg/maintain/ pkg/cmd/maintain/ test/e2e/member test/e2e/defrag"+judges),
 		feature("restore", "restore, and the steps that it prints", journeys("RestoreInPlace"), []call{journeys(restoreCore)},

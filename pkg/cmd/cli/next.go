@@ -10,8 +10,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // InstallAgent is the command that starts a continuous backup.
@@ -56,7 +56,7 @@ var RecoverySteps = command.New(command.Nothing, "help", "recovery")
 // back.
 func DeletionRank(o registry.Object) int {
 	switch resource := o.ResourceName(); {
-	case o.Name == "" || undelete.IsTransient(resource):
+	case o.Name == "" || history.IsTransient(resource):
 		return 0
 	case slices.Contains([]string{"pods", "replicasets", "controllerrevisions", "endpoints", "endpointslices", "ipaddresses"}, resource):
 		return 1 // usually deleted by a controller

@@ -22,6 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete/undeletetest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/unfold"
@@ -172,7 +173,7 @@ func (s *stage) says(code int, line string, parts ...string) string {
 func (s *stage) accidents(flags ...string) (found []string) {
 	s.t.Helper()
 	out, _ := s.run(0, append([]string{"undelete", "-o", "json"}, flags...)...)
-	var list undelete.Deletions
+	var list history.Listing
 	if err := json.Unmarshal([]byte(out), &list); err != nil {
 		s.t.Fatal(err)
 	}
@@ -597,7 +598,7 @@ func TestAccidentThatGoesOn(t *testing.T) {
 	s.mark("configmaps/default/held", `"finalizers": ["example.com/cleanup"]`)
 	s.mark("persistentvolumeclaims/default/used", `"finalizers": ["kubernetes.io/pvc-protection"]`)
 	s.wantAccidents("", "[held reader used] 3")
-	s.says(0, "undelete --since 1 --dry-run", "1 clusterrole, 1 configmap, 1 persistentvolumeclaim", "is still being deleted")
+	s.says(0, "undelete --since 1 --dry-run", "1 clusterrole, 1 configmap, 1 persistentvolumeclaim", "still being deleted: ")
 	s.says(1, "undelete --since 1"+atOnce, "nothing removes the finalizer example.com/cleanup", "still deleted: persistentvolumeclaims default/used: it is still being deleted")
 	s.want(true, "clusterroles/reader", "configmaps/default/held")
 }

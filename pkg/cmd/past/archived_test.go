@@ -34,8 +34,8 @@ func TestStuckDeletionFromAnArchive(t *testing.T) {
 	s.compact()
 	s.environment[cli.ArchiveEnv] = archive
 	for _, from := range []string{"--archive " + archive, ""} {
-		s.says(0, "undelete ns/shop --dry-run "+from, "1 configmap, 1 namespace", "is still being deleted")
-		s.says(0, "undelete pvc/data -n default --dry-run "+from, "1 persistentvolumeclaim", "is still being deleted")
+		s.says(0, "undelete ns/shop --dry-run "+from, "1 configmap, 1 namespace", "still being deleted: ")
+		s.says(0, "undelete pvc/data -n default --dry-run "+from, "1 persistentvolumeclaim", "still being deleted: ")
 	}
 }
 

@@ -54,9 +54,9 @@ func TestRemovedBlockerIsNamed(t *testing.T) {
 	s.limits.Stuck = 100 * time.Millisecond
 	ctx, cancel := context.WithTimeout(undelete.WithLimits(t.Context(), s.limits), 3*time.Minute)
 	defer cancel()
-	session, stdout, stderr := clitest.NewSession(s.environment)
-	session.Out = onText{stdout, "this writes directly to etcd", cancel}
-	session.Execute(ctx, cli.NewRoot(session, NewUndeleteCommand(session)), slices.Concat(strings.Fields("undelete --since 1"+atOnce), s.reach))
+	session, _, stderr := clitest.NewSession(s.environment)
+	session.ErrOut = onText{stderr, "bringing the objects back", cancel}
+	session.Execute(ctx, cli.NewRoot(session, NewUndeleteCommand(session)), slices.Concat(strings.Fields("undelete --since 1 -o wide"+atOnce), s.reach))
 	if said := stderr.String(); !strings.Contains(said, "has removed configmaps default/held from etcd") || strings.Contains(said, "nothing was changed") {
 		t.Error(said)
 	}

@@ -132,7 +132,7 @@ func TestClaimOfAnOwnerThatComesBack(t *testing.T) {
 	for _, args := range []string{"sts/db", "--since 1"} {
 		s.remove(owner)
 		s.mark(claimPath, heldClaim, ownedBy(owner))
-		s.says(0, "undelete -o wide "+args+atOnce, "waiting until", "waits for the Pod writer, and is cancelled")
+		s.says(0, "undelete -o wide "+args+atOnce, "waiting until", "1 persistentvolumeclaim, 1 statefulset")
 		s.wantGoing(false, claimPath)
 	}
 
@@ -154,6 +154,12 @@ func TestDeletionThatIsNotCancelled(t *testing.T) {
 		"its disk is being deleted": {
 			func(s *stage) { s.mark(diskPath, heldDisk, diskSpec, `/"status": {"phase": "Released"}`) }, diskPath, "pv/disk", "waits for the finalizer kubernetes.io/pv-protection",
 		},
+		"its volume is being deleted too": {
+			func(s *stage) {
+				s.mark(diskPath, heldDisk, diskSpec, bound)
+				s.mark("pods/default/writer", usesClaim)
+			}, claimPath, "pvc/data", "cancel the deletion of that volume now: kubectl etcd undelete persistentvolumes/disk",
+		},
 		"its namespace is being deleted": {func(s *stage) { s.mark("namespaces/default") }, claimPath, "pvc -l app=db", "namespace default is being deleted"},
 		"in the foreground": {
 			func(s *stage) {
@@ -170,7 +176,8 @@ func TestDeletionThatIsNotCancelled(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newStage(t)
 			s.limits.Grace = time.Millisecond
-			s.inUse()()
+			s.inUse()
+			s.mark(claimPath, heldClaim, onDisk)
 			test.change(s)
 			s.says(1, "undelete "+test.args+atOnce, test.says)
 			s.wantGoing(true, test.path)

@@ -50,23 +50,24 @@ func (s *stage) bringBack(plan *undelete.Plan) *undelete.Result {
 	return result
 }
 
-// undoWhile brings back a target that has to be waited for. meanwhile plays the controllers, once the user has agreed.
+// undoWhile brings back a target that has to be waited for. meanwhile plays the controllers during the wait.
 func (s *stage) undoWhile(target undelete.Target, meanwhile func()) {
 	s.t.Helper()
 	s.bringBack(s.prepare(s.waitWhile(s.one(target), meanwhile)))
 }
 
-// waitWhile lets the user agree to a wait. The test fails unless there is one.
+// waitWhile calls meanwhile when the wait for a deletion begins. The test fails unless there is one.
 func (s *stage) waitWhile(o undelete.Options, meanwhile func()) undelete.Options {
 	asked := false
-	o.User.AgreeToWait = func(context.Context, undelete.Target, bool) error {
-		asked = true
-		meanwhile()
-		return nil
+	o.User.Step = func(text string) {
+		if strings.HasPrefix(text, "waiting until the deletion") && !asked {
+			asked = true
+			meanwhile()
+		}
 	}
 	s.t.Cleanup(func() {
 		if !asked {
-			s.t.Error("nobody was asked to wait")
+			s.t.Error("there was no wait")
 		}
 	})
 	return o
@@ -87,7 +88,7 @@ func TestDependentThatIsStillGoing(t *testing.T) {
 	for _, args := range []string{
 		"sts/db", "sts -l app=db", "sts/db --from-file " + file, "--since 1 --from-file " + file, fmt.Sprint("sts/db clusterrole/reader --at ", at),
 	} {
-		s.says(0, "undelete -n default --dry-run "+args, "1 configmap, 1 persistentvolumeclaim, 1 statefulset", "persistentvolumeclaim default/data is still being deleted")
+		s.says(0, "undelete -n default --dry-run "+args, "1 configmap, 1 persistentvolumeclaim, 1 statefulset", "still being deleted: persistentvolumeclaims default/data")
 	}
 	s.undoWhile(undelete.NewTarget("/registry", "apps", registry.Object{Resource: "statefulsets", Namespace: "default", Name: "db"}), func() {
 		s.remove(claim, below)
@@ -112,7 +113,7 @@ func TestNamedClaimThatIsStillGoing(t *testing.T) {
 	s.mark(claim)
 	archive := s.newArchive()
 	for _, args := range []string{"", "--from-file " + file, "--archive " + archive, fmt.Sprint("--at ", at)} {
-		s.says(0, "undelete pvc/data -n default --dry-run "+args, "1 configmap, 1 persistentvolumeclaim", "persistentvolumeclaim default/data is still being deleted")
+		s.says(0, "undelete pvc/data -n default --dry-run "+args, "1 configmap, 1 persistentvolumeclaim", "still being deleted: persistentvolumeclaims default/data")
 	}
 	s.undoWhile(undelete.NewTarget("/registry", "", registry.Object{Resource: "persistentvolumeclaims", Namespace: "default", Name: "data"}), func() {
 		s.remove(claim, below)
@@ -121,7 +122,7 @@ func TestNamedClaimThatIsStillGoing(t *testing.T) {
 	s.want(true, claim, below)
 
 	s.mark(claim, `"uid": "other"`) // the backup lacks this one, so its deletion must not be ended
-	s.says(1, "undelete pvc/data -n default --yes --from-file "+file, "see what it waits for")
+	s.says(1, "undelete pvc/data -n default --yes --from-file "+file, "another object of this name is being deleted")
 }
 
 func TestTwoNamespacesThatAreStillGoing(t *testing.T) {
@@ -188,7 +189,7 @@ func TestNoWaitForWhatCannotComeBack(t *testing.T) {
 	for _, args := range []string{"--since 1", "configmaps -A"} {
 		s.says(1, "undelete -l app=web "+args, "still deleted: configmaps shop/held: namespace shop is being deleted")
 	}
-	s.says(1, "undelete configmap/held -n shop", "it is still being deleted")
+	s.says(1, "undelete configmap/held -n shop", "still deleted: configmaps shop/held: namespace shop is being deleted")
 	s.says(1, fmt.Sprint("undelete ns/shop --at ", at), "choose a time before its deletion")
 	s.compact()
 	s.mark("configmaps/shop/held", held) // its operator reports a failure

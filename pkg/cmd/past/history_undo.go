@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
@@ -52,7 +53,7 @@ func (o *historyOptions) withUndo(target undelete.Target, edits source.Edits) []
 	for i := range changes { // revert needs an object that exists
 		changes[i].Undo = ""
 	}
-	if !undelete.IsTransient(target.Resource) { // undelete finds the last deletion by itself, with all that belongs to it
+	if !history.IsTransient(target.Resource) { // undelete finds the last deletion by itself, with all that belongs to it
 		changes[len(changes)-1].Undo = undo("undelete", *deletion, !o.last.IsZero())
 	}
 	return changes

@@ -204,8 +204,10 @@ func TestReplacedByHand(t *testing.T) {
 	s.put(owner)
 	s.put(role, ownedBy(owner), `/"rules": [{"verbs": ["get"]}]`)
 	s.remove(role)
-	s.put(role, `"uid": "other"`, ownedBy(owner), `/"rules": [{"verbs": ["list"]}]`)
+	s.put(role, `"uid": "other"`, ownedBy(owner), `/"rules": [{"verbs": ["get"]}]`)
 	s.says(0, "undelete role/reader -n default"+atOnce, "there is nothing to bring back")
+	s.put(role, `"uid": "other"`, ownedBy(owner), `/"rules": [{"verbs": ["list"]}]`)
+	s.says(1, "undelete role/reader -n default"+atOnce, "it exists again, with other content")
 	s.put(role, `"uid": "other"`, `/"rules": [{"verbs": ["list"]}]`)
 	s.says(1, "undelete role/reader -n default"+atOnce, "it exists again, with other content")
 }

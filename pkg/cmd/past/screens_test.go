@@ -8,6 +8,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -89,9 +90,9 @@ func TestUndeleteScreens(t *testing.T) {
 	none := undelete.Deletions{Begin: beforeNoon(480), End: clitest.Noon, Now: clitest.Noon}
 	list := none
 	list.Forgetting, list.Housekeeping = "etcd forgets the oldest of these in about 6 minutes", 12
-	list.Accidents = []undelete.Accident{
-		{At: beforeNoon(40), Objects: 9, Roots: []undelete.LoggedObject{{Object: shop.Object}}},
-		{At: beforeNoon(200), Objects: 1, Roots: []undelete.LoggedObject{{Object: registry.Object{Resource: "clusterroles", Name: "reader"}}}},
+	list.Accidents = []history.Accident{
+		{At: beforeNoon(40), Objects: 9, Roots: []history.Object{{Object: shop.Object}}},
+		{At: beforeNoon(200), Objects: 1, Roots: []history.Object{{Object: registry.Object{Resource: "clusterroles", Name: "reader"}}}},
 	}
 	list.NextSteps = []command.Text{command.Textf("bring back the newest: %s", "kubectl etcd undelete --since 48211 --until 48240")}
 	clitest.Screen(t, "undelete-list", func(s *render.Screen) { viewDeletions(s, &list, command.Flags{}) })

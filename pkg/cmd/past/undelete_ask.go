@@ -32,21 +32,6 @@ func (o *undeleteOptions) include(ctx context.Context, target undelete.Target, e
 	return o.Confirm(ctx, "Include "+countKinds(earlier)+" in the plan?")
 }
 
-// agreeToWait asks whether to wait until a deletion has ended.
-func (o *undeleteOptions) agreeToWait(ctx context.Context, going undelete.Target, protects bool) error {
-	if o.yes {
-		return nil
-	}
-	question := "Its volumes can't be protected without its API server. Wait until it is gone, and then bring it back?"
-	if protects {
-		question = "Protect its volumes, wait until it is gone, and then bring it back?"
-	}
-	if err := o.aside(func(s *render.Screen) { s.Header() }); err != nil {
-		return err
-	}
-	return o.Agreed(ctx, "The "+going.Describe()+" is still being deleted. "+question, o.yes)
-}
-
 // agreeToRemove names what blocks a deletion, and asks whether to remove it.
 func (o *undeleteOptions) agreeToRemove(ctx context.Context, blockers []undelete.Blocker) bool {
 	if o.aside(func(s *render.Screen) { viewBlockers(s, blockers) }) != nil { // the question needs its reasons on the screen

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,24 +37,29 @@ func TestUndeleteWrapsItsNotes(t *testing.T) {
 	}
 }
 
-// A wait changes volumes, and may remove objects.
-func TestNoAfterAWait(t *testing.T) {
+// The wait for a deletion changes volumes, and may remove objects, so it begins only after a yes.
+func TestNoBeforeAWait(t *testing.T) {
 	s := newStage(t)
-	shop := s.one(undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
 	s.put("namespaces/shop")
+	s.put("persistentvolumeclaims/shop/data")
+	s.put(diskPath, `/"spec": {"persistentVolumeReclaimPolicy": "Delete", "claimRef": {"namespace": "shop", "name": "data"}}`)
 	s.mark("namespaces/shop")
-	waited := s.prepare(s.waitWhile(shop, func() { s.remove("namespaces/shop") }))
-	for want, plan := range map[string]*undelete.Plan{"cancelled; nothing was changed": s.prepare(shop), "cancelled; nothing was brought back": waited} {
-		inner, outer := clitest.OpenTerminal(t)
-		session, _, _ := clitest.NewSession(nil)
-		session.In, session.ErrOut = inner, inner
-		if _, err := outer.WriteString("n\n"); err != nil {
-			t.Fatal(err)
-		}
-		o := &undeleteOptions{objectOptions: newObjectOptions(session)}
-		if err := o.ask(t.Context(), plan); err == nil || err.Error() != want {
-			t.Errorf("%v, want %s", err, want)
-		}
+	options := s.one(undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
+	s.useAPIServer(&options)
+	options.User.Step = func(text string) { t.Errorf("the plan is %s", text) }
+	inner, outer := clitest.OpenTerminal(t)
+	session, _, _ := clitest.NewSession(nil)
+	session.In, session.ErrOut = inner, inner
+	if _, err := outer.WriteString("n\n"); err != nil {
+		t.Fatal(err)
+	}
+	o := &undeleteOptions{objectOptions: newObjectOptions(session)}
+	plan := s.prepare(options)
+	if err := o.ask(t.Context(), plan); err == nil || err.Error() != "cancelled; nothing was changed" {
+		t.Error(err)
+	}
+	if c := plan.Cautions; !c.Protects || !slices.Equal(c.Endangered, []string{"disk"}) {
+		t.Errorf("%+v", c)
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
@@ -37,6 +39,8 @@ func viewDeletions(s *render.Screen, list *undelete.Deletions, flags command.Fla
 			s.Count(int64(objects), "object"), len(list.Accidents)))
 	case len(list.Accidents) > 0:
 		s.Result(render.Warn, "missing", s.Count(int64(objects), "object"))
+	case len(list.Changed) > 0:
+		s.Result(render.Warn, "different", "the old content of "+s.Count(int64(len(list.Changed)), "object")+" is missing")
 	case len(list.Orphans) > 0:
 		s.Result(render.Warn, "", "what is missing comes back only by its name, or with its owner")
 	case len(list.Begun) > 0:
@@ -45,6 +49,9 @@ func viewDeletions(s *render.Screen, list *undelete.Deletions, flags command.Fla
 		s.Result(render.Warn, "", "what is missing has a controller, which may have deleted it on purpose")
 	case list.Partial:
 		s.Result(render.Warn, "not known", "no deletion was found, but "+limitsOf(s, list))
+	case len(list.Unread) > 0:
+		since, _ := periodOf(s, list)
+		s.Result(render.Warn, "not known", "no deletion was found since "+since+", but these can't be listed: "+undelete.SomeTypes(list.Unread))
 	case list.FromBackup:
 		since, until := periodOf(s, list)
 		s.Result(render.Good, "ok", fmt.Sprintf("nothing is missing that the backup has from %s to %s", since, until))
@@ -66,9 +73,7 @@ func viewBesideAccidents(s *render.Screen, list *undelete.Deletions) {
 		s.Finding(render.Dim, "", fmt.Sprintf("older deletions were looked for in %s back to %s; what existed only between two of them is not known",
 			s.Count(int64(n), "backup"), s.When(list.Compared[n-1])))
 	}
-	if len(list.Replaced) > 0 {
-		s.Finding(render.Dim, "", "was deleted, but exists again and is left alone: "+summarize(list.Replaced))
-	}
+	viewReplaced(s, list)
 	if len(list.Orphans) > 0 {
 		s.Finding(render.Warn, "", "was deleted with an owner that exists again, or that -n or -l leaves out: "+summarize(list.Orphans))
 	}
@@ -83,6 +88,21 @@ func viewBesideAccidents(s *render.Screen, list *undelete.Deletions) {
 	}
 	if hidden := list.Housekeeping - len(list.Unreturned); hidden > 0 {
 		s.Finding(render.Dim, "", "not shown: "+s.Count(int64(hidden), "object")+" that Kubernetes has cleaned up; --all shows them")
+	}
+}
+
+// viewReplaced shows the deleted objects whose names others have now.
+func viewReplaced(s *render.Screen, list *undelete.Deletions) {
+	var texts []string
+	changed := map[registry.Object]bool{}
+	for _, r := range slices.Backward(list.Changed) {
+		texts, changed[r.Object.Object] = append(texts, r.String()+" was deleted; "+r.Reason.String()+details(r.Left)), true
+	}
+	if same := slices.DeleteFunc(slices.Clone(list.Replaced), func(o history.Object) bool { return changed[o.Object] }); len(same) > 0 {
+		s.Finding(render.Dim, "", "was deleted, but exists again and is left alone: "+summarize(same))
+	}
+	for _, text := range firstOf(s, texts) {
+		s.Finding(render.Warn, "", text)
 	}
 }
 
@@ -136,20 +156,20 @@ func viewAccidents(s *render.Screen, list *undelete.Deletions, periods bool) {
 }
 
 // summarize returns for example "namespace shop, 11 CRDs, 7 clusterroles, 3 more". What holds other objects comes first.
-func summarize(objects []undelete.LoggedObject) string {
+func summarize(objects []history.Object) string {
 	const some = 3
-	var kinds [][]undelete.LoggedObject
+	var kinds [][]history.Object
 	for _, o := range objects {
-		i := slices.IndexFunc(kinds, func(kind []undelete.LoggedObject) bool { return kind[0].ResourceName() == o.ResourceName() })
+		i := slices.IndexFunc(kinds, func(kind []history.Object) bool { return kind[0].ResourceName() == o.ResourceName() })
 		if i < 0 {
 			i, kinds = len(kinds), append(kinds, nil)
 		}
 		kinds[i] = append(kinds[i], o)
 	}
-	weight := func(kind []undelete.LoggedObject) int {
+	weight := func(kind []history.Object) int {
 		return map[string]int{"namespaces": 4, "customresourcedefinitions": 3, "statefulsets": 2, "deployments": 2, "daemonsets": 2, "persistentvolumeclaims": 1}[kind[0].Resource]
 	}
-	slices.SortStableFunc(kinds, func(a, b []undelete.LoggedObject) int { return cmp.Or(weight(b)-weight(a), len(b)-len(a)) })
+	slices.SortStableFunc(kinds, func(a, b []history.Object) int { return cmp.Or(weight(b)-weight(a), len(b)-len(a)) })
 	var parts []string
 	more := len(objects)
 	for _, kind := range kinds[:min(len(kinds), some)] {

@@ -8,13 +8,15 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/manifest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // readManifests reads the objects of --manifest, and says what it has left out.
-func (o *undeleteOptions) readManifests(ctx context.Context, namespace string) ([]undelete.Name, error) {
-	reader := undelete.ManifestReader{Namespace: namespace, Recursive: o.recursive, In: o.In}
+func (o *undeleteOptions) readManifests(ctx context.Context, namespace string) ([]history.Name, error) {
+	reader := manifest.Reader{Namespace: namespace, Recursive: o.recursive, In: o.In}
 	names, err := reader.Read(ctx, o.manifests)
 	for _, skipped := range reader.Skipped[:min(len(reader.Skipped), undelete.FewNames)] {
 		o.Warn(warning.Shortfall("left out: %s", skipped.Error()))

@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
@@ -30,7 +31,7 @@ type choosing struct {
 	several     bool          // they are in use
 	lists       bool          // nothing is chosen, so the deletions are listed
 	first, last source.Moment // of since and until
-	names       []undelete.Name
+	names       []history.Name
 }
 
 // wantsSeveral reports whether the command line means more than objects of one type.
@@ -87,7 +88,7 @@ func (o *undeleteOptions) completeSeveral(ctx context.Context, args []string) (e
 }
 
 // parseNames reads TYPE/NAME..., TYPES NAME..., or TYPES for all their objects. TYPES has commas between them.
-func parseNames(args []string, namespace string) (names []undelete.Name, err error) {
+func parseNames(args []string, namespace string) (names []history.Name, err error) {
 	kinds, _, named := strings.Cut(args[0], "/")
 	whole := !named && len(args) == 1
 	if !named && !whole {
@@ -102,7 +103,7 @@ func parseNames(args []string, namespace string) (names []undelete.Name, err err
 			if kind == "" || name == "" && !whole || strings.Contains(name, "/") {
 				return nil, cli.Usagef("%q is not TYPE/NAME, such as namespace/shop", arg).Hint("run this: %s", rerun.For(rerun.Object))
 			}
-			names = append(names, undelete.Name{Type: schema.ParseGroupResource(kind), Namespace: namespace, Name: name})
+			names = append(names, history.Name{Type: schema.ParseGroupResource(kind), Namespace: namespace, Name: name})
 		}
 	}
 	return names, nil
@@ -110,7 +111,7 @@ func parseNames(args []string, namespace string) (names []undelete.Name, err err
 
 // resolveNames gives those names a key whose type is built in, or known to the API server. The others' types may be among
 // the deleted objects.
-func (o *undeleteOptions) resolveNames(ctx context.Context, prefix string, names []undelete.Name) ([]undelete.Name, error) {
+func (o *undeleteOptions) resolveNames(ctx context.Context, prefix string, names []history.Name) ([]history.Name, error) {
 	type resolved struct {
 		resource   schema.GroupResource
 		namespaced bool

@@ -34,7 +34,7 @@ func (o *undeleteOptions) options(ctx context.Context, cluster *connect.Cluster,
 	if err != nil {
 		return undelete.Options{}, err
 	}
-	env.User.AgreeToWait, env.User.AgreeToRemove, env.User.Checking = o.agreeToWait, o.agreeToRemove, o.announceCheck
+	env.User.AgreeToRemove, env.User.Checking = o.agreeToRemove, o.announceCheck
 	if !o.yes && !o.dryRun && o.AtTerminal() { // --yes doesn't answer that, because the deletion may have been on purpose
 		env.User.Include, env.User.TryAgain = o.include, o.tryAgain
 	}
@@ -89,7 +89,7 @@ func (o *undeleteOptions) showList(ctx context.Context, list *undelete.Deletions
 
 // carryOut shows a plan, asks, runs it, and shows the result.
 func (o *undeleteOptions) carryOut(ctx context.Context, plan *undelete.Plan) error {
-	if plan.Writes() && !o.dryRun {
+	if plan.Acts() && !o.dryRun {
 		if err := o.ask(ctx, plan); err != nil {
 			return err
 		}

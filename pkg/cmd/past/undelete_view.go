@@ -28,7 +28,7 @@ func viewUndeletion(s *render.Screen, done undelete.Result) {
 	}
 	viewUndeletePlan(s, done.Plan)
 	switch {
-	case done.Plan.Writes():
+	case done.Plan.Acts():
 		viewCautions(s, done.Plan, "")
 		cli.NothingChanged(s)
 	case len(done.Plan.StillDeleted(undelete.Outcome{}))+len(done.UnreadFiles) > 0:
@@ -64,6 +64,22 @@ func viewCautions(s *render.Screen, plan *undelete.Plan, meanwhile string) {
 	if !c.ForgottenFrom.IsZero() {
 		s.Finding(render.Warn, "", "etcd may forget them from "+s.When(c.ForgottenFrom)+" on"+meanwhile)
 	}
+	viewTerminating(s, c)
+}
+
+// viewTerminating shows the deletions that have to end first. What is urgent comes last.
+func viewTerminating(s *render.Screen, c undelete.Cautions) {
+	if len(c.Terminating) > 0 {
+		s.Finding(render.Warn, "", "still being deleted: "+undelete.NameSome(c.Terminating)+"; the command waits for that, and offers to end it if it is blocked")
+	}
+	disks := "the disks of " + s.Count(int64(len(c.Endangered)), "volume")
+	switch {
+	case len(c.Endangered) == 0:
+	case c.Protects:
+		s.Finding(render.Bad, "", "go on at once: Kubernetes is about to delete "+disks+", which the command protects first")
+	default:
+		s.Finding(render.Bad, "", "Kubernetes is about to delete "+disks+", which can't be protected without its API server")
+	}
 }
 
 func viewUndeleted(s *render.Screen, done undelete.Result) {
@@ -91,12 +107,15 @@ func viewUndeleted(s *render.Screen, done undelete.Result) {
 	if n := len(done.UnreadFiles); n > 0 {
 		s.Finding(render.Bad, "", "the objects of "+s.Count(int64(n), "file")+" that can't be read may be missing")
 	}
+	if unread := done.Plan.Unread; len(unread) > 0 {
+		s.Finding(render.Warn, "", "not known, because they can't be listed: "+undelete.SomeTypes(unread))
+	}
 	is := "is"
 	if done.Plan.Target.Name == "" {
 		is = "are"
 	}
 	back := "brought back"
-	if done.Verdict == undelete.OK {
+	if done.Verdict == undelete.OK && len(done.Plan.Unread) == 0 {
 		back = done.Plan.Target.Describe() + " " + is + " back"
 	}
 	tones := map[undelete.Verdict]render.Tone{undelete.OK: render.Good, undelete.Incomplete: render.Bad, undelete.NotChecked: render.Warn}

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
 )
 
 // lossRows is how many namespaces the default screen names.
@@ -17,7 +17,7 @@ const lossRows = 4
 
 // isBookkeeping reports whether Kubernetes or this program writes a resource all the time, so that its changes are no loss.
 func isBookkeeping(resource string) bool {
-	return undelete.IsTransient(resource) || resource == "ranges" || resource == "kubectl-etcd-lock"
+	return history.IsTransient(resource) || resource == "ranges" || resource == "kubectl-etcd-lock"
 }
 
 // lostGroups returns the groups of a report without bookkeeping. The report may be nil.

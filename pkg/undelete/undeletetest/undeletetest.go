@@ -25,7 +25,6 @@ func Options(live undelete.Etcd, selection undelete.Selection) undelete.Options 
 		Flags: undelete.Flags{Backup: func(source.Spec) []string { return nil }},
 		User: undelete.User{
 			Step: func(string) {}, Detail: func(string) {}, Notice: func(command.Text) {}, Warn: func(warning.Warning) {}, Checking: func() {},
-			AgreeToWait:   func(context.Context, undelete.Target, bool) error { return errors.New("the user doesn't wait") },
 			AgreeToRemove: func(context.Context, []undelete.Blocker) bool { return false },
 		},
 	}}

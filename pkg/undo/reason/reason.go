@@ -10,10 +10,11 @@ type Code int
 
 // Another object has the name.
 const (
-	ExistsAgain       Code = iota + 1 // and it is as good as the deleted one
-	Replaced                          // and its content differs
-	ReplacedEncrypted                 // and its content can't be compared
-	ReleaseReplaced                   // a record of Helm whose release was installed again
+	ExistsAgain         Code = iota + 1 // and it is as good as the deleted one
+	Replaced                            // and its content differs
+	ReplacedEncrypted                   // and its content can't be compared
+	ReplacedTerminating                 // and it is being deleted
+	ReleaseReplaced                     // a record of Helm whose release was installed again
 )
 
 // The deletion has not ended, or began too early.
@@ -23,6 +24,7 @@ const (
 	TerminatingEncrypted
 	TerminatingNamespace
 	TerminatingDefinition
+	Postponed // until a namespace or a definition is gone
 	BoundVolume
 	AlreadyDeleting    // it is gone, and was being deleted at the chosen moment
 	BeganEarlier       // it still exists, and was being deleted at the chosen moment
@@ -94,16 +96,18 @@ const again = "; run the same command again when it is gone"
 
 // texts have {1} and {2} in the places of a reason's details.
 var texts = map[Code]string{
-	ExistsAgain:       "it exists again",
-	Replaced:          "it exists again, with other content",
-	ReplacedEncrypted: "it exists again, and is encrypted, so its content may be another",
-	ReleaseReplaced:   "its Helm release was installed again, and Helm would take this record for the one that runs",
+	ExistsAgain:         "it exists again",
+	Replaced:            "it exists again, with other content",
+	ReplacedEncrypted:   "it exists again, and is encrypted, so its content may be another",
+	ReplacedTerminating: "another object of this name is being deleted" + again,
+	ReleaseReplaced:     "its Helm release was installed again, and Helm would take this record for the one that runs",
 
 	Terminating:           "it is still being deleted" + again,
 	TerminatingHeld:       "it is still being deleted, and waits for {1}" + again,
 	TerminatingEncrypted:  "it is encrypted, and a finalizer holds up its deletion",
 	TerminatingNamespace:  "namespace {1} is being deleted; name it too",
 	TerminatingDefinition: "CRD {1} is being deleted; name it too",
+	Postponed:             "it comes back when the deletion that it depends on has ended",
 	BoundVolume:           "it works as long as its claim exists, but only an undelete in etcd can cancel its deletion",
 	AlreadyDeleting:       "it was already being deleted at that moment",
 	BeganEarlier:          "its deletion began earlier, so only an earlier state has it intact",
@@ -190,10 +194,10 @@ func (r Reason) IsRebuilt() bool {
 	return r.Code == MadeByOwner || r.Code == ComesWithOwner || r.Code == MadeByService
 }
 
-// IsOver reports whether the object would be gone without the accident too.
+// IsOver reports whether the object would be gone without the accident too, or is of no use any more.
 func (r Reason) IsOver() bool {
 	switch r.Code {
-	case AlreadyDeleting, BeganEarlier, PodEnded, JobFinished, JobExpired:
+	case AlreadyDeleting, BeganEarlier, PodEnded, JobFinished, JobExpired, ReleaseReplaced:
 		return true
 	default:
 		return false

@@ -1,4 +1,4 @@
-package undelete
+package history
 
 import (
 	"context"
@@ -14,7 +14,8 @@ import (
 
 const (
 	recordPrefix = "sh.helm.release.v1."
-	hookMark     = "helm.sh/hook" // an annotation
+	// HookAnnotation marks an object that Helm creates only around an installation or a removal.
+	HookAnnotation = "helm.sh/hook"
 )
 
 // release is a Helm release. Helm keeps each of its versions in a Secret or a ConfigMap: a record.
@@ -41,7 +42,7 @@ func (d *deletion) release() release {
 
 // findReleases tells the records that Helm has pruned from those of an uninstall. That begins when Helm marks the newest
 // record as "uninstalling" (Uninstall.Run in its pkg/action), and with that mark the release could not be upgraded.
-func (l *deletionLog) findReleases(ctx context.Context) error {
+func (l *Log) findReleases(ctx context.Context) error {
 	records, installed := map[release][]*deletion{}, map[release][]*deletion{}
 	for _, d := range l.deletions {
 		if r, version := recordOf(d.Object); version > 0 {
@@ -72,7 +73,7 @@ func (l *deletionLog) findReleases(ctx context.Context) error {
 
 // findUninstall lets records come back as they were before the mark, and the release's objects too: a hook may have changed
 // them. The records count as deleted with the first of these, however long Helm has waited for them.
-func (l *deletionLog) findUninstall(ctx context.Context, records, installed []*deletion) (err error) {
+func (l *Log) findUninstall(ctx context.Context, records, installed []*deletion) (err error) {
 	newest := slices.MaxFunc(records, func(a, b *deletion) int { return a.version() - b.version() })
 	var objects []*deletion
 	for _, group := range l.inGroups(slices.DeleteFunc(slices.Clone(installed), func(d *deletion) bool { return d.began > newest.began })) {
@@ -105,13 +106,12 @@ func (d *deletion) version() int {
 }
 
 // newestRecord returns the highest version of a record's release that exists after its deletion.
-func (l *deletionLog) newestRecord(ctx context.Context, d *deletion) (newest int, err error) {
+func (l *Log) newestRecord(ctx context.Context, d *deletion) (newest int, err error) {
 	if d.began > l.To { // the source doesn't show that
 		return 0, nil
 	}
 	of, _ := recordOf(d.Object)
-	prefix := d.key[:strings.LastIndex(d.key, ".v")+2]
-	for kv, err := range l.source.Range(ctx, past.Span{From: prefix, End: prefix + ":", KeysOnly: true}, d.began) { // the character after the digits
+	for kv, err := range l.in.Then.Range(ctx, d.recordKeys(), d.began) {
 		if err != nil {
 			return 0, err
 		}
@@ -128,9 +128,9 @@ func uninstalling(meta *metav1.PartialObjectMetadata) bool {
 }
 
 // readMark returns the first of a record's last writes that have the mark, or 0. Helm writes it again before each hook.
-func (l *deletionLog) readMark(ctx context.Context, record *deletion) (mark int64, err error) {
+func (l *Log) readMark(ctx context.Context, record *deletion) (mark int64, err error) {
 	for _, revision := range slices.Backward(record.writes) {
-		kv, err := past.Get(ctx, l.source, record.key, revision)
+		kv, err := past.Get(ctx, l.in.Then, record.key, revision)
 		if err != nil || kv == nil {
 			return 0, err
 		}
@@ -144,7 +144,7 @@ func (l *deletionLog) readMark(ctx context.Context, record *deletion) (mark int6
 
 // guessMark is readMark for an encrypted record. The mark is written just before the release's first object is deleted,
 // and before each pre-delete hook. The first two writes are those of the installation.
-func (l *deletionLog) guessMark(record *deletion, deleted int64) int64 {
+func (l *Log) guessMark(record *deletion, deleted int64) int64 {
 	writes := record.writes
 	if record.born {
 		writes = writes[min(len(writes), 2):]
@@ -157,4 +157,44 @@ func (l *deletionLog) guessMark(record *deletion, deleted int64) int64 {
 		at--
 	}
 	return writes[at]
+}
+
+// recordKeys returns the span of all records of a record's release.
+func (d *deletion) recordKeys() past.Span {
+	prefix := d.key[:strings.LastIndex(d.key, ".v")+2]
+	return past.Span{From: prefix, End: prefix + ":", KeysOnly: true} // the character after the digits
+}
+
+// findReinstalled finds the records of releases that were installed or upgraded since their deletion. Helm takes the record with
+// the highest version for the one that runs, and fails if two are deployed, so those stay deleted.
+func (l *Log) findReinstalled(ctx context.Context) error {
+	records, returned := map[release][]*deletion{}, map[string]bool{}
+	for _, d := range l.deletions {
+		if of, version := recordOf(d.Object); version > 0 && !d.routine {
+			records[of], returned[d.key] = append(records[of], d), d.now == back || d.now == going || d.hasCopy()
+		}
+	}
+	for of, deleted := range records {
+		for kv, err := range l.in.Now.Range(ctx, deleted[0].recordKeys(), l.seen) {
+			if err != nil {
+				return err
+			}
+			o, _ := l.parse(kv.Key)
+			if r, _ := recordOf(o); r != of || returned[kv.Key] {
+				continue
+			}
+			for _, d := range deleted {
+				if !returned[d.key] && kv.CreateRevision >= d.began {
+					d.now = superseded
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// hasCopy reports whether the record that has replaced a deleted one has the same content, as after an undelete without etcd.
+func (d *deletion) hasCopy() bool {
+	content := d.field("data", "release")
+	return content != "" && content == (&deletion{value: d.successor}).field("data", "release")
 }

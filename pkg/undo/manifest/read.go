@@ -1,4 +1,6 @@
-package undelete
+// Package manifest reads the names of the objects in whatever "kubectl delete -f" reads: files, folders, patterns, URLs and the
+// standard input. It opens them itself, because kubectl's reader in cli-runtime, which parses them, has no limits.
+package manifest
 
 import (
 	"bytes"
@@ -17,10 +19,8 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 )
-
-// This part of the package reads the names of the objects in whatever "kubectl delete -f" reads: files, folders, patterns, URLs and
-// the standard input. It opens them itself, because kubectl's reader in cli-runtime, which parses them, has no limits.
 
 const (
 	// maxFile is several times the size of the largest operators' manifests.
@@ -29,8 +29,8 @@ const (
 	downloadTime = time.Minute
 )
 
-// ManifestReader reads manifests. After Read, its last fields say what it has left out.
-type ManifestReader struct {
+// Reader reads manifests. After Read, its last fields say what it has left out.
+type Reader struct {
 	Namespace string // of the objects that name none
 	Recursive bool
 	In        io.Reader
@@ -39,24 +39,24 @@ type ManifestReader struct {
 	Kustomizations []string // the folders that have one
 	Skipped        []error  // the first document that is no object, of each file in a folder; kubectl goes on too
 
-	names []Name
+	names []history.Name
 }
 
 // Read returns the objects of all sources. An error begins with the source that it is about.
-func (r *ManifestReader) Read(ctx context.Context, sources []string) ([]Name, error) {
+func (r *Reader) Read(ctx context.Context, sources []string) ([]history.Name, error) {
 	for _, source := range sources {
 		if err := r.read(ctx, source); err != nil {
 			return nil, err
 		}
 	}
 	if len(r.names) == 0 {
-		return nil, fmt.Errorf("%s: it names no object", shownManifest(sources...))
+		return nil, fmt.Errorf("%s: it names no object", Describe(sources...))
 	}
 	return r.names, nil
 }
 
-// shownManifest returns the sources for a message, without the passwords and tokens of URLs.
-func shownManifest(sources ...string) string {
+// Describe returns the sources for a message, without the passwords and tokens of URLs.
+func Describe(sources ...string) string {
 	shown := slices.Clone(sources)
 	for i, source := range shown {
 		if address, err := url.Parse(source); isURL(source) && err == nil {
@@ -72,12 +72,12 @@ func isURL(source string) bool {
 	return strings.HasPrefix(source, "http://") || strings.HasPrefix(source, "https://")
 }
 
-func (r *ManifestReader) read(ctx context.Context, source string) error {
+func (r *Reader) read(ctx context.Context, source string) error {
 	switch {
 	case source == "-":
 		return about(source, r.readAll(r.In))
 	case isURL(source):
-		return about(shownManifest(source), r.download(ctx, source))
+		return about(Describe(source), r.download(ctx, source))
 	}
 	info, err := os.Stat(source)
 	switch {
@@ -114,7 +114,7 @@ func about(source string, err error) error {
 	return nil
 }
 
-func (r *ManifestReader) readFolder(ctx context.Context, folder string) error {
+func (r *Reader) readFolder(ctx context.Context, folder string) error {
 	return fs.WalkDir(os.DirFS(folder), ".", func(name string, entry fs.DirEntry, err error) error {
 		file := filepath.Join(folder, filepath.FromSlash(name))
 		switch {
@@ -141,7 +141,7 @@ func (r *ManifestReader) readFolder(ctx context.Context, folder string) error {
 	})
 }
 
-func (r *ManifestReader) readFile(name string) error {
+func (r *Reader) readFile(name string) error {
 	file, err := os.Open(name)
 	if err != nil {
 		return err
@@ -150,7 +150,7 @@ func (r *ManifestReader) readFile(name string) error {
 	return r.readAll(file)
 }
 
-func (r *ManifestReader) download(ctx context.Context, address string) error {
+func (r *Reader) download(ctx context.Context, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, downloadTime)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
@@ -168,7 +168,7 @@ func (r *ManifestReader) download(ctx context.Context, address string) error {
 	return r.readAll(answer.Body)
 }
 
-func (r *ManifestReader) readAll(in io.Reader) error {
+func (r *Reader) readAll(in io.Reader) error {
 	content, err := io.ReadAll(io.LimitReader(in, maxFile+1))
 	if err != nil {
 		return err

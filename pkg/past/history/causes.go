@@ -1,4 +1,4 @@
-package undelete
+package history
 
 import (
 	"bytes"
@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	accidentNamespaces = "namespaces"
-	definitions        = "customresourcedefinitions"
+	namespaces  = "namespaces"
+	definitions = "customresourcedefinitions"
 )
 
 // understand finds the cause of each deletion, and what its key has now.
-func (l *deletionLog) understand(ctx context.Context, now past.Source, backup bool) error {
+func (l *Log) understand(ctx context.Context) error {
 	if err := l.findReleases(ctx); err != nil {
 		return err
 	}
@@ -39,10 +39,13 @@ func (l *deletionLog) understand(ctx context.Context, now past.Source, backup bo
 	if err := l.readValues(ctx, changed, (*deletion).revision); err != nil {
 		return err
 	}
-	if err := l.lookNow(ctx, now, backup); err != nil {
+	if err := l.lookNow(ctx); err != nil {
 		return err
 	}
-	return l.spareDisowned(ctx, now)
+	if err := l.findReinstalled(ctx); err != nil {
+		return err
+	}
+	return l.spareDisowned(ctx, l.in.Now)
 }
 
 func (d *deletion) root() *deletion {
@@ -63,7 +66,7 @@ func (d *deletion) revision() int64 {
 
 // spareDependents counts an object as part of an accident if it was deleted shortly before its controller, as in
 // "kubectl delete secrets,databases --all". Types that controllers replace all the time remain housekeeping.
-func (l *deletionLog) spareDependents() {
+func (l *Log) spareDependents() {
 	controllers := map[types.UID]*deletion{}
 	for _, d := range slices.Backward(l.deletions) {
 		if d.meta == nil {
@@ -78,14 +81,16 @@ func (l *deletionLog) spareDependents() {
 	}
 }
 
-// isReplaceable reports whether controllers make and delete objects of this type all the time.
+// IsReplaceable reports whether controllers make and delete objects of this type all the time.
+func IsReplaceable(o registry.Object) bool { return (&deletion{Object: o}).isReplaceable() }
+
 func (d *deletion) isReplaceable() bool {
 	return d.is("pods", "replicasets", "controllerrevisions", "jobs", "endpointslices") || d.isEphemeral()
 }
 
 // skipHiddenMarks brings an encrypted object back as it was when its accident began. A later write may be the mark of its
 // deletion, which can't be seen.
-func (l *deletionLog) skipHiddenMarks() {
+func (l *Log) skipHiddenMarks() {
 	roots := slices.DeleteFunc(slices.Clone(l.deletions), func(d *deletion) bool { return d.parent != nil || d.routine })
 	for _, group := range l.inGroups(roots) {
 		for _, d := range group {
@@ -104,20 +109,20 @@ func (d *deletion) is(resources ...string) bool {
 // places returns the namespace and the definition that an object may have.
 func (d *deletion) places() []registry.Object {
 	return []registry.Object{
-		{Resource: accidentNamespaces, Name: d.Namespace},
+		{Resource: namespaces, Name: d.Namespace},
 		{Group: "apiextensions.k8s.io", Resource: definitions, Name: d.Resource + "." + d.Group},
 	}
 }
 
 // link gives each deletion its parent: that of its owner, or else that of its namespace or its definition.
-func (l *deletionLog) link() {
+func (l *Log) link() {
 	byUID, byName := map[types.UID][]*deletion{}, map[registry.Object][]*deletion{}
 	for _, d := range l.deletions {
 		if byName[d.Object] = append(byName[d.Object], d); d.meta != nil {
 			byUID[d.meta.UID] = append(byUID[d.meta.UID], d)
 		}
 	}
-	for _, d := range l.deletions {
+	for _, d := range slices.Concat(l.deletions, l.deletions) { // a parent that went later may have got a cause of its own in the first round
 		adopt := func(candidates []*deletion, owned bool) {
 			for _, p := range candidates {
 				if d.parent == nil && p.causes(d) {
@@ -125,14 +130,14 @@ func (l *deletionLog) link() {
 				}
 			}
 		}
-		if d.is("persistentvolumes") {
-			continue // nothing brings a reclaimed one back
+		if d.isReclaimed() {
+			continue // nothing brings it back
 		}
 		if d.meta != nil {
 			for _, owner := range d.meta.OwnerReferences {
 				adopt(byUID[owner.UID], true)
 			}
-			for _, owner := range ownerNames(d.Namespace, d.meta.OwnerReferences) { // an encrypted one has no UID
+			for _, owner := range OwnerNames(d.Namespace, d.meta.OwnerReferences) { // an encrypted one has no UID
 				adopt(slices.DeleteFunc(slices.Clone(byName[owner]), func(p *deletion) bool { return p.meta != nil || p.value.Key == "" }), true)
 			}
 		}
@@ -140,7 +145,7 @@ func (l *deletionLog) link() {
 		places := d.places()
 		adopt(byName[places[0]], false)
 		for _, p := range byName[places[1]] {
-			if d.parent != nil && !d.owned && p.causes(d) {
+			if d.parent != nil && d.parent != p && !d.owned && p.causes(d) {
 				d.also = p
 			}
 		}
@@ -148,9 +153,11 @@ func (l *deletionLog) link() {
 	}
 }
 
-// causes reports whether a deletion was going on when another began.
+// causes reports whether a deletion, or the one that has caused it, was going on when another began.
 func (d *deletion) causes(other *deletion) bool {
-	return d.began <= other.began && (d.again == 0 || d.again > other.began) && d.root() != other
+	root := d.root()
+	existed := d.value.CreateRevision <= other.began && (d.again == 0 || d.again > other.began)
+	return existed && root != other && root.began <= other.began
 }
 
 // service returns the Service with which the API server deletes an object that has no owner reference.
@@ -200,7 +207,7 @@ func (d *deletion) isHousekeeping() bool {
 		return false
 	case metav1.GetControllerOf(d.meta) != nil:
 		return true
-	case strings.Contains(d.meta.Annotations[hookMark+"-delete-policy"], "hook-succeeded") && d.born && d.meta.Annotations[corev1.LastAppliedConfigAnnotation] == "":
+	case strings.Contains(d.meta.Annotations[HookAnnotation+"-delete-policy"], "hook-succeeded") && d.born && d.meta.Annotations[corev1.LastAppliedConfigAnnotation] == "":
 		return true // Helm has made it, and not kubectl from Helm's output
 	case d.Resource == "apiservices": // it comes and goes with a definition
 		return d.meta.Labels["kube-aggregator.kubernetes.io/automanaged"] != ""
@@ -211,10 +218,14 @@ func (d *deletion) isHousekeeping() bool {
 	case d.is("pods"):
 		phase := corev1.PodPhase(d.field("status", "phase"))
 		return phase == corev1.PodSucceeded || phase == corev1.PodFailed || d.meta.Labels["app.kubernetes.io/managed-by"] == "kubectl-etcd"
-	case d.is("persistentvolumes"):
-		return d.field("status", "phase") == string(corev1.VolumeReleased) && d.field("spec", "persistentVolumeReclaimPolicy") == string(corev1.PersistentVolumeReclaimDelete)
 	}
-	return d.is("jobs") && d.hasFinished()
+	return d.isReclaimed() || d.is("jobs") && d.hasFinished()
+}
+
+// isReclaimed reports whether the object is a volume that Kubernetes has deleted with its disk.
+func (d *deletion) isReclaimed() bool {
+	return d.is("persistentvolumes") && d.field("status", "phase") == string(corev1.VolumeReleased) &&
+		d.field("spec", "persistentVolumeReclaimPolicy") == string(corev1.PersistentVolumeReclaimDelete)
 }
 
 // expires reports whether the object is a Job that deletes itself. A backup doesn't show that it has finished later.
@@ -251,22 +262,25 @@ func (d *deletion) isRebuilt() bool {
 }
 
 // lookNow finds out what the keys have now. The history of the running etcd shows which of them exist.
-func (l *deletionLog) lookNow(ctx context.Context, now past.Source, backup bool) error {
+func (l *Log) lookNow(ctx context.Context) error {
 	asked := slices.DeleteFunc(slices.Clone(l.deletions), func(d *deletion) bool {
-		return transient(d.Object) || !backup && d.gone > 0 && d.again == 0
+		return transient(d.Object) || !l.compared && d.gone > 0 && d.again == 0
 	})
 	for chunk := range slices.Chunk(asked, 500) {
 		wanted := make([]past.Version, len(chunk))
 		for i, d := range chunk {
 			wanted[i] = past.Version{Key: d.key, Revision: l.seen} // a namespace that has gone since took objects that the log lacks
 		}
-		found, err := past.GetAll(ctx, now, wanted)
+		found, err := past.GetAll(ctx, l.in.Now, wanted)
 		if err != nil {
 			return err
 		}
 		for i, d := range chunk {
 			if kv := found[i]; kv != nil {
 				d.now = d.presenceOf(*kv)
+			}
+			if d.now == replaced {
+				d.successor = *found[i]
 			}
 		}
 	}
@@ -277,7 +291,7 @@ func (d *deletion) presenceOf(kv past.KeyValue) presence {
 	meta, err := registry.Metadata(kv.Value)
 	switch readable := err == nil && d.meta != nil; {
 	case err == nil && d.meta == nil && meta.DeletionTimestamp != nil && kv.CreateRevision == d.value.CreateRevision:
-		return going // see marks.go
+		return going // its mark shows although it is encrypted
 	case readable && meta.UID != d.meta.UID, !readable && !bytes.Equal(kv.Value, d.value.Value):
 		return replaced
 	case readable && meta.DeletionTimestamp != nil:

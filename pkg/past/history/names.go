@@ -1,4 +1,4 @@
-package undelete
+package history
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
@@ -24,8 +25,8 @@ type Name struct {
 	hook bool // of Helm: it may never have existed, or have been cleaned up
 }
 
-// nameInManifest returns the name of an object in a manifest. hook is true for a hook of Helm.
-func nameInManifest(kind schema.GroupKind, namespace, name string, hook bool) Name {
+// NameOfKind returns the name of an object in a manifest. hook is true for a hook of Helm.
+func NameOfKind(kind schema.GroupKind, namespace, name string, hook bool) Name {
 	resource := schema.GroupResource{Group: kind.Group, Resource: strings.ToLower(kind.Kind)}
 	return Name{Type: resource, Namespace: namespace, Name: name, hook: hook}
 }
@@ -53,10 +54,10 @@ func (d *deletion) has(n Name) bool {
 }
 
 // Nearest returns up to three missing objects whose names are most like a name, of any type and in any namespace.
-func (l *deletionLog) Nearest(name string) (near []registry.Object) {
+func (l *Log) Nearest(name string) (near []registry.Object) {
 	distances := map[registry.Object]int{}
 	for _, d := range l.deletions {
-		if _, known := distances[d.Object]; known || d.now == back || d.now == replaced || d.isRebuilt() {
+		if _, known := distances[d.Object]; known || !d.isAbsent() || d.isRebuilt() {
 			continue
 		}
 		distance := input.EditDistance(name, d.Name)
@@ -69,4 +70,19 @@ func (l *deletionLog) Nearest(name string) (near []registry.Object) {
 	}
 	slices.SortStableFunc(near, func(a, b registry.Object) int { return cmp.Compare(distances[a], distances[b]) })
 	return near[:min(len(near), 3)]
+}
+
+// OwnerNames returns the objects that the owner references of an object in a namespace may mean, as
+// [registry.ParseKey] returns them. It guesses their resources from their kinds.
+func OwnerNames(namespace string, owners []metav1.OwnerReference) (names []registry.Object) {
+	for _, owner := range owners {
+		resource, _ := meta.UnsafeGuessKindToResource(schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind))
+		for _, in := range []string{namespace, ""} {
+			key := registry.Key("/registry", resource.Group, registry.Object{Resource: resource.Resource, Namespace: in, Name: owner.Name})
+			if name, ok := registry.ParseKey([]byte(key)); ok {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }

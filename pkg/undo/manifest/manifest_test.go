@@ -1,4 +1,4 @@
-package undelete
+package manifest
 
 import (
 	"errors"
@@ -19,7 +19,7 @@ func configMap(name string) string {
 }
 
 // manifestRead returns the names as a user would write them.
-func manifestRead(t *testing.T, r *ManifestReader, sources ...string) (string, error) {
+func manifestRead(t *testing.T, r *Reader, sources ...string) (string, error) {
 	t.Helper()
 	names, err := r.Read(t.Context(), sources)
 	var shown []string
@@ -44,7 +44,7 @@ func TestForms(t *testing.T) {
 		{`{apiVersion: x.io/v1, kind: AllowList, metadata: {name: a}}`, "allowlist.x.io/a"},
 		{"kind: Job\nmetadata: {generateName: a-}\n---\n" + configMap("b"), "configmap/b"},
 	} {
-		if got, err := manifestRead(t, &ManifestReader{In: strings.NewReader(test.manifest)}, "-"); got != test.want || err != nil {
+		if got, err := manifestRead(t, &Reader{In: strings.NewReader(test.manifest)}, "-"); got != test.want || err != nil {
 			t.Errorf("%s\ngives %q, %v", test.manifest, got, err)
 		}
 	}
@@ -69,7 +69,7 @@ func TestErrors(t *testing.T) {
 		{small + `{"data": "` + large + `"}`, "more than 4 MiB"},
 		{strings.Repeat(small, maxObjects+1), "more than 200000 objects"},
 	} {
-		_, err := manifestRead(t, &ManifestReader{In: strings.NewReader(test.manifest)}, "-")
+		_, err := manifestRead(t, &Reader{In: strings.NewReader(test.manifest)}, "-")
 		if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%.80s\ngives %v, want %s", test.manifest, err, test.want)
 		}
@@ -87,7 +87,7 @@ func TestFolders(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	flat := &ManifestReader{}
+	flat := &Reader{}
 	if got, err := manifestRead(t, flat, dir); got != "configmap/a" || err != nil || !slices.Equal(flat.Subfolders, []string{in("more")}) ||
 		!slices.Equal(flat.Kustomizations, []string{dir}) || len(flat.Skipped) != 1 || !strings.HasPrefix(flat.Skipped[0].Error(), in("values.yaml")) {
 		t.Errorf("%s, %v, %+v", got, err, flat)
@@ -95,12 +95,12 @@ func TestFolders(t *testing.T) {
 	for source, want := range map[string]string{
 		dir: "configmap/a configmap/b configmap/c", in("*/b.y?ml"): "configmap/b", in("a.yaml") + "," + in("more/deep"): "configmap/a configmap/c",
 	} {
-		if got, err := manifestRead(t, &ManifestReader{Recursive: true}, source); got != want || err != nil {
+		if got, err := manifestRead(t, &Reader{Recursive: true}, source); got != want || err != nil {
 			t.Errorf("%s: %s, %v", source, got, err)
 		}
 	}
 	for _, source := range []string{in("values.yaml"), in("none.yaml"), in("[")} {
-		if _, err := manifestRead(t, &ManifestReader{}, in("a.yaml"), source); err == nil || !strings.HasPrefix(err.Error(), source+": ") {
+		if _, err := manifestRead(t, &Reader{}, in("a.yaml"), source); err == nil || !strings.HasPrefix(err.Error(), source+": ") {
 			t.Errorf("%s: %v", source, err)
 		}
 	}
@@ -115,10 +115,10 @@ func TestURL(t *testing.T) {
 		_, _ = io.WriteString(w, configMap("a"))
 	}))
 	defer server.Close()
-	if got, err := manifestRead(t, &ManifestReader{Namespace: "shop"}, server.URL+"/app.yaml"); got != "configmap/a@shop" || err != nil {
+	if got, err := manifestRead(t, &Reader{Namespace: "shop"}, server.URL+"/app.yaml"); got != "configmap/a@shop" || err != nil {
 		t.Errorf("%s, %v", got, err)
 	}
-	if _, err := manifestRead(t, &ManifestReader{}, server.URL+"/other?token=hunter2"); err == nil || err.Error() != server.URL+"/other: the server answers with the status 404" {
+	if _, err := manifestRead(t, &Reader{}, server.URL+"/other?token=hunter2"); err == nil || err.Error() != server.URL+"/other: the server answers with the status 404" {
 		t.Error(err)
 	}
 }
@@ -128,7 +128,7 @@ func TestFolderWithADocumentThatIsNoObject(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "app.yaml"), []byte("metadata: {name: a}\n---\n"+configMap("b")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r := &ManifestReader{}
+	r := &Reader{}
 	if got, err := manifestRead(t, r, dir); got != "configmap/b" || err != nil || len(r.Skipped) != 1 {
 		t.Errorf("%s, %v, skipped: %v", got, err, r.Skipped)
 	}

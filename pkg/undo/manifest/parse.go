@@ -1,4 +1,4 @@
-package undelete
+package manifest
 
 import (
 	"bufio"
@@ -17,6 +17,7 @@ import (
 	"k8s.io/cli-runtime/pkg/resource"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 )
 
 const (
@@ -32,7 +33,7 @@ var errLimit = errors.New("is past a limit")
 var errLargeObject = fmt.Errorf("%w: an object has more than %d MiB", errLimit, maxObject>>20)
 
 // parse adds the objects of a manifest in YAML or JSON. Its errors repeat no value, because a manifest may have Secrets.
-func (r *ManifestReader) parse(content []byte) error {
+func (r *Reader) parse(content []byte) error {
 	var first error // kubectl goes on after a document that is no object
 	documents := yaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(content)))
 	for number, line := 1, 1; ; number++ {
@@ -53,7 +54,7 @@ func (r *ManifestReader) parse(content []byte) error {
 }
 
 // addDocument adds the objects of a document that begins in a line.
-func (r *ManifestReader) addDocument(document []byte, line int) error {
+func (r *Reader) addDocument(document []byte, line int) error {
 	err := r.addObjects(document, line)
 	if !errors.Is(err, errLargeObject) {
 		return err
@@ -71,7 +72,7 @@ func (r *ManifestReader) addDocument(document []byte, line int) error {
 }
 
 // addObjects is addDocument for a text that is parsed at once.
-func (r *ManifestReader) addObjects(document []byte, line int) error {
+func (r *Reader) addObjects(document []byte, line int) error {
 	if err := checkLimits(document, line); err != nil {
 		return err
 	}
@@ -124,7 +125,7 @@ func notAnObject(cause error, line int) error {
 	return fmt.Errorf("is not a Kubernetes object in YAML or JSON: see line %d", line)
 }
 
-func (r *ManifestReader) add(info *resource.Info, line int) error {
+func (r *Reader) add(info *resource.Info, line int) error {
 	object, err := meta.Accessor(info.Object)
 	if err != nil {
 		return notAnObject(err, line)
@@ -139,6 +140,6 @@ func (r *ManifestReader) add(info *resource.Info, line int) error {
 	case len(r.names) == maxObjects:
 		return fmt.Errorf("%w: there are more than %d objects", errLimit, maxObjects)
 	}
-	r.names = append(r.names, nameInManifest(kind, cmp.Or(info.Namespace, r.Namespace), info.Name, object.GetAnnotations()[hookMark] != ""))
+	r.names = append(r.names, history.NameOfKind(kind, cmp.Or(info.Namespace, r.Namespace), info.Name, object.GetAnnotations()[history.HookAnnotation] != ""))
 	return nil
 }

@@ -1,34 +1,35 @@
-package undelete
+package history
 
 import (
 	"cmp"
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
-// Deletions with more than gap between them are different accidents. Where no Lease shows the time, it is gapRevisions.
-const (
-	gap          = 30 * time.Second
-	gapRevisions = 1000
-)
+// Gap is the time between two deletions from which they are different accidents.
+const Gap = 30 * time.Second
+
+// gapChanges is the number of changes that stands for a [Gap] where no Lease shows the time.
+const gapChanges = 1000
 
 // accidentPause is enough to end an accident if the next deletion is in another namespace. One command deletes faster, even by the
 // API server's Lease, which shows the time only every 10 seconds.
 const accidentPause = 15 * time.Second
 
-// LoggedObject is a deleted object.
-type LoggedObject struct {
+// Object is a deleted object.
+type Object struct {
 	registry.Object
 	Kind string `json:"kind,omitempty"` // empty if its value is encrypted
 }
 
-func (d *deletion) object() LoggedObject {
+func (d *deletion) object() Object {
 	if d.meta == nil {
-		return LoggedObject{Object: d.Object}
+		return Object{Object: d.Object}
 	}
-	return LoggedObject{d.Object, d.meta.Kind}
+	return Object{d.Object, d.meta.Kind}
 }
 
 // Accident is deletions that were made one after the other, with all that followed from them.
@@ -43,7 +44,7 @@ type Accident struct {
 	// occasions, and each comes back by its name.
 	Before time.Time `json:"before,omitzero"`
 	// Roots are the missing objects whose owner, namespace and definition are not missing too.
-	Roots []LoggedObject `json:"roots"`
+	Roots []Object `json:"roots"`
 	// Objects is how many are missing, without those that Kubernetes makes by itself.
 	Objects int `json:"objects"`
 }
@@ -52,32 +53,34 @@ type Accident struct {
 type Listing struct {
 	Accidents []Accident `json:"accidents"` // the newest first
 	// Replaced were deleted, and other objects have their names now. An encrypted one may only have been changed.
-	Replaced []LoggedObject `json:"existAgain,omitempty"`
+	Replaced []Object `json:"existAgain,omitempty"`
 	// Housekeeping is how many more objects Kubernetes and its controllers have cleaned up.
 	Housekeeping int `json:"housekeeping"`
 	// Unreturned are those of them that have a controller, which has not created them again. It may never do so.
-	Unreturned []LoggedObject `json:"notRecreated,omitempty"`
+	Unreturned []Object `json:"notRecreated,omitempty"`
 	// Sealed is how many encrypted objects are left out, because the filter can't read their labels.
 	Sealed int `json:"encrypted,omitempty"`
 	// Orphans match the filter and are missing, but their owner was replaced, or doesn't match.
-	Orphans []LoggedObject `json:"withoutOwner,omitempty"`
+	Orphans []Object `json:"withoutOwner,omitempty"`
 	// Begun are missing or in Terminating, and were already being deleted when the history begins. No accident has them.
-	Begun []LoggedObject `json:"beganEarlier,omitempty"`
+	Begun []Object `json:"beganEarlier,omitempty"`
 }
 
 // apart reports whether two revisions belong to different accidents.
-func (l *deletionLog) apart(earlier, later int64) bool {
+func (l *Log) apart(earlier, later int64) bool {
 	switch {
 	case earlier <= l.To && later > l.To: // any time after a backup
 		return true
 	case l.TimeOf(later).IsZero():
-		return later-earlier > gapRevisions
+		from, _ := slices.BinarySearch(l.changes, earlier)
+		to, _ := slices.BinarySearch(l.changes, later)
+		return to-from > gapChanges
 	}
-	return l.TimeOf(later).Sub(l.TimeOf(earlier)).Abs() > gap
+	return l.TimeOf(later).Sub(l.TimeOf(earlier)).Abs() > Gap
 }
 
 // inGroups sorts deletions, and splits them where they are apart.
-func (l *deletionLog) inGroups(deletions []*deletion) (groups [][]*deletion) {
+func (l *Log) inGroups(deletions []*deletion) (groups [][]*deletion) {
 	deletions = slices.SortedStableFunc(slices.Values(deletions), func(a, b *deletion) int { return cmp.Compare(a.began, b.began) })
 	for i, d := range deletions {
 		if i == 0 || l.apart(deletions[i-1].began, d.began) || l.turnsElsewhere(groups[len(groups)-1], d) {
@@ -89,7 +92,7 @@ func (l *deletionLog) inGroups(deletions []*deletion) (groups [][]*deletion) {
 }
 
 // turnsElsewhere reports whether a deletion follows a group after a pause, in a namespace that the group has not touched.
-func (l *deletionLog) turnsElsewhere(group []*deletion, d *deletion) bool {
+func (l *Log) turnsElsewhere(group []*deletion, d *deletion) bool {
 	if d.home() == "" || l.TimeOf(d.began).Sub(l.TimeOf(group[len(group)-1].began)) <= accidentPause {
 		return false
 	}
@@ -99,15 +102,15 @@ func (l *deletionLog) turnsElsewhere(group []*deletion, d *deletion) bool {
 
 // home returns the namespace that an object is in, that it is, or that has its Helm release. It is empty for other objects.
 func (d *deletion) home() string {
-	if d.is(accidentNamespaces) {
+	if d.is(namespaces) {
 		return d.Name
 	}
 	return cmp.Or(d.Namespace, d.release().namespace)
 }
 
 // Accidents lists the deletions that a filter selects, unless all their objects are back.
-func (l *deletionLog) Accidents(f logFilter) Listing {
-	s := l.choose(f)
+func (l *Log) Accidents(f Filter) Listing {
+	s := l.choose(f, nil)
 	listing := Listing{Accidents: []Accident{}, Housekeeping: s.housekeeping, Sealed: len(s.sealed)}
 	for _, d := range s.orphans {
 		listing.Orphans = append(listing.Orphans, d.object())
@@ -127,7 +130,7 @@ func (l *deletionLog) Accidents(f logFilter) Listing {
 		}
 	}
 	roots = slices.DeleteFunc(roots, func(root *deletion) bool {
-		begun := root.beganEarlier() && (root.now == missing || root.now == going)
+		begun := root.beganEarlier() && root.isAbsent()
 		if begun {
 			listing.Begun = append(listing.Begun, root.object())
 		}
@@ -139,7 +142,7 @@ func (l *deletionLog) Accidents(f logFilter) Listing {
 		var absent []*deletion
 		for _, root := range group {
 			absent = append(absent, slices.DeleteFunc(byRoot[root], func(d *deletion) bool {
-				return d.now == back || d.now == replaced || d.isRebuilt() && !s.tops[d]
+				return !d.isAbsent() || d.isRebuilt() && !s.tops[d]
 			})...)
 		}
 		if a.Roots, a.Objects = rootsOf(absent), len(absent); a.Objects > 0 {
@@ -153,7 +156,7 @@ func (l *deletionLog) Accidents(f logFilter) Listing {
 func (d *deletion) beganEarlier() bool { return d.meta != nil && d.meta.DeletionTimestamp != nil }
 
 // rootsOf returns the objects that are not in others, and not owned by them.
-func rootsOf(absent []*deletion) (roots []LoggedObject) {
+func rootsOf(absent []*deletion) (roots []Object) {
 	names := map[registry.Object]bool{}
 	for _, d := range absent {
 		names[d.Object] = true
@@ -165,4 +168,24 @@ func rootsOf(absent []*deletion) (roots []LoggedObject) {
 		}
 	}
 	return roots
+}
+
+// Replacement is a deleted object, and the other one that has its name now.
+type Replacement struct {
+	Object
+	Before, After past.KeyValue
+	Revision      int64 // at which it was as in Before
+}
+
+// Replacements returns the deletions that a filter selects and that are replaced. It includes what a controller has created again.
+// The newest is last.
+func (l *Log) Replacements(f Filter) (found []Replacement) {
+	s := l.choose(f, nil)
+	for _, d := range slices.Concat(s.members, s.remade) {
+		if d.now == replaced && d.value.Key != "" {
+			found = append(found, Replacement{d.object(), d.value, d.successor, max(d.revision(), l.From)})
+		}
+	}
+	slices.SortStableFunc(found, func(a, b Replacement) int { return cmp.Compare(a.Revision, b.Revision) })
+	return found
 }

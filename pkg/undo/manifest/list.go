@@ -1,4 +1,4 @@
-package undelete
+package manifest
 
 import (
 	"bytes"

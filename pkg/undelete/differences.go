@@ -38,13 +38,14 @@ func findDifferences(ctx context.Context, then, now past.Source, revision int64,
 	if err != nil {
 		return nil, err
 	}
-	l, found := &deletionLog{prefix: prefix}, []Difference{}
+	all, found := Several(prefix, nil), []Difference{}
 	written := map[string]int{} // the places in found of those whose values are compared
 	choose := func(p past.Pair) past.Sides {
-		o, ok := l.parse(p.Key)
+		o, ok := all.parse(p.Key)
 		allocator := o.Group == "" && o.Resource == "ranges" // the API server's own record of addresses and ports
-		lasting := ok && !transient(o) && !allocator
-		if !lasting || !(logFilter{Namespace: namespace}).narrows(&deletion{Object: o}) {
+		lasting := ok && all.lasts(p.Key) && !allocator
+		inside := namespace == "" || o.Namespace == namespace || o == registry.Object{Resource: namespaces, Name: namespace}
+		if !lasting || !inside {
 			return past.Sides{}
 		}
 		action := ActionChanged
@@ -59,7 +60,7 @@ func findDifferences(ctx context.Context, then, now past.Source, revision int64,
 		found = append(found, Difference{Action: action, Object: o})
 		return past.Sides{Was: action == ActionChanged, Is: action == ActionChanged}
 	}
-	for pair, err := range past.Differing(ctx, past.View{Source: then, Revision: revision}, past.View{Source: now, Revision: head}, l.all(), namespace, choose) {
+	for pair, err := range past.Differing(ctx, past.View{Source: then, Revision: revision}, past.View{Source: now, Revision: head}, all.all(), namespace, choose) {
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-package undelete
+package history
 
 import (
 	"context"
@@ -19,7 +19,7 @@ func (d *deletion) onlyControlled() bool {
 // spareDisowned counts an object as an accident if its controller exists, but in another namespace or with another UID. The
 // garbage collector deletes such an object, for example after a restore of its owner
 // (https://kubernetes.io/docs/concepts/architecture/garbage-collection/#owners-dependents).
-func (l *deletionLog) spareDisowned(ctx context.Context, now past.Source) error {
+func (l *Log) spareDisowned(ctx context.Context, now past.Source) error {
 	byOwner := map[string][]*deletion{}
 	for _, d := range l.deletions {
 		if d.onlyControlled() && d.now == missing {
@@ -30,7 +30,7 @@ func (l *deletionLog) spareDisowned(ctx context.Context, now past.Source) error 
 	if len(byOwner) == 0 {
 		return nil
 	}
-	keys := l.all()
+	keys := below(l.in.Prefix)
 	keys.KeysOnly = true
 	var wanted []past.Version
 	for kv, err := range now.Range(ctx, keys, l.seen) {
@@ -69,7 +69,7 @@ func (d *deletion) misnames(owner *metav1.PartialObjectMetadata, created int64) 
 }
 
 // Cause returns a missing object that a period doesn't choose, although it or one of its dependents was removed in that period.
-func (l *deletionLog) Cause(f logFilter) (registry.Object, bool) {
+func (l *Log) Cause(f Filter) (registry.Object, bool) {
 	for _, d := range l.deletions {
 		root := d.root()
 		within := d.gone >= max(f.Since, 1) && (f.Until == 0 || d.gone <= f.Until) && f.narrows(d)

@@ -1,4 +1,4 @@
-package undelete
+package history
 
 import (
 	"context"
@@ -55,10 +55,10 @@ func TestTooMuchIsRefusedEarly(t *testing.T) {
 		most  int
 	}{
 		"the history shows the sizes": {1, 0},
-		"the writes were compacted":   {1 + count, (accidentMaxBytes + chunkBytes) >> 20},
+		"the writes were compacted":   {1 + count, (maxBytes + chunkBytes) >> 20},
 	} {
 		history := &heavyHistory{count: count, floor: test.floor, value: make([]byte, 1<<20)}
-		if _, err := readLog(t.Context(), history, history, false, "/registry/", 0); !errors.Is(err, ErrTooMuch) || history.read > test.most {
+		if _, err := Read(t.Context(), Input{Then: history, Now: history, Running: true, Prefix: "/registry/"}, 0); !errors.Is(err, ErrTooMuch) || history.read > test.most {
 			t.Errorf("%s: %v after %d values, want at most %d", name, err, history.read, test.most)
 		}
 	}

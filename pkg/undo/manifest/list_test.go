@@ -1,4 +1,4 @@
-package undelete
+package manifest
 
 import (
 	"fmt"
@@ -31,7 +31,7 @@ func TestLongList(t *testing.T) {
 		"CRLF":      strings.ReplaceAll(longList("")+end, "\n", "\r\n"),
 		"JSON":      inJSON,
 	} {
-		got, err := manifestRead(t, &ManifestReader{In: strings.NewReader(manifest)}, "-")
+		got, err := manifestRead(t, &Reader{In: strings.NewReader(manifest)}, "-")
 		if got != "configmap/c0 configmap/c1 configmap/c2" || err != nil {
 			t.Errorf("%s: %s, %v", name, got, err)
 		}
@@ -46,7 +46,7 @@ func TestLongListWithABadItem(t *testing.T) {
 		"- data: " + strings.Repeat("x", maxObject) + "\n": "more than 4 MiB",
 	} {
 		manifest := longList("") + item + "kind: ConfigMapList\n"
-		if _, err := manifestRead(t, &ManifestReader{In: strings.NewReader(manifest)}, "-"); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := manifestRead(t, &Reader{In: strings.NewReader(manifest)}, "-"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}

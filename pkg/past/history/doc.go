@@ -1,0 +1,11 @@
+// Package history finds out what was deleted. It is the only reader of deletions.
+//
+// [Read] makes a [Log] from the changes in an etcd, an API server or a backup, and [Compare] makes one from two states. The log
+// knows which deletion followed from which, and which were Kubernetes' own housekeeping. Names, labels, manifests and periods
+// are only a [Filter] on it, so one accident gives the same objects however it is asked for.
+//
+// [Log.Accidents] groups the deletions by time, for a list. [Log.Choose] returns some of them with their values, ready for a plan.
+//
+// Revisions have an order, but no distance, because those of some providers are timestamps. Whether two deletions are far
+// apart is decided by the cluster's Leases, or else by the number of changes that were seen between them.
+package history
