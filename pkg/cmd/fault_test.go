@@ -40,7 +40,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 // sentinels are all errors of ours that a user may see, by package and name.
@@ -59,7 +59,7 @@ var sentinels = map[string]error{
 	"etcd.ErrClientCert": etcd.ErrClientCert, "etcd.ErrPermission": etcd.ErrPermission, "etcd.ErrLogin": etcd.ErrLogin,
 	"maintain.ErrUnready": maintain.ErrUnready, "maintain.ErrFull": maintain.ErrFull, "maintain.ErrLocked": maintain.ErrLocked, "maintain.ErrNoClock": maintain.ErrNoClock, "maintain.ErrNoMember": maintain.ErrNoMember,
 	"past.ErrForgotten": past.ErrForgotten, "past.ErrTooMany": past.ErrTooMany, "past.ErrNotDeleted": past.ErrNotDeleted, "past.ErrNoClock": past.ErrNoClock, "past.ErrNoPrefix": past.ErrNoPrefix,
-	"undelete.ErrTerminating": undelete.ErrTerminating, "undelete.ErrOtherCluster": undelete.ErrOtherCluster, "undelete.ErrGone": undelete.ErrGone, "undelete.ErrCollector": undelete.ErrCollector,
+	"undo.ErrTerminating": undo.ErrTerminating, "undo.ErrOtherCluster": undo.ErrOtherCluster, "undo.ErrGone": undo.ErrGone, "undo.ErrCollector": undo.ErrCollector,
 	"check.ErrUnsupported": nodecheck.ErrUnsupported, "recover.ErrOther": recover.ErrOther, "recover.ErrQuorum": recover.ErrQuorum,
 	"check.ErrRefused": nodecheck.ErrRefused, "agent.ErrDeployment": agent.ErrDeployment, "input.ErrNotText": input.ErrNotText,
 	"recover.ErrReturned": recover.ErrReturned, "recover.ErrLate": recover.ErrLate, "recover.ErrUndone": recover.ErrUndone,
@@ -102,7 +102,7 @@ var sentinels = map[string]error{
 	"deadline.ErrOwnMachine": deadline.ErrOwnMachine, "deadline.ErrPagesElsewhere": deadline.ErrPagesElsewhere,
 	"snapshot.ErrTooLarge": snapshot.ErrTooLarge, "snapshot.ErrEncrypted": snapshot.ErrEncrypted, "restore.ErrDatabase": restore.ErrDatabase,
 	"snapshot.ErrLineEnds": snapshot.ErrLineEnds, "snapshot.ErrRecoded": snapshot.ErrRecoded,
-	"etcd.ErrProxy": etcd.ErrProxy, "etcd.ErrOutvoted": etcd.ErrOutvoted, "undelete.ErrMayBeCopy": undelete.ErrMayBeCopy,
+	"etcd.ErrProxy": etcd.ErrProxy, "etcd.ErrOutvoted": etcd.ErrOutvoted, "undo.ErrMayBeCopy": undo.ErrMayBeCopy,
 	"input.ErrTooLarge": input.ErrTooLarge, "etcd.ErrNeedsTLS": etcd.ErrNeedsTLS, "etcd.ErrNoTLS": etcd.ErrNoTLS,
 	"history.ErrTooMuch":    history.ErrTooMuch,
 	"recover.ErrOnlyMember": recover.ErrOnlyMember,
@@ -136,11 +136,11 @@ var within = map[string]bool{
 	"etcd.ErrTooLarge":          true, // a smaller transaction
 	"etcd.ErrLargeHistory":      true, // a snapshot is read
 	"segment.ErrTimeBack":       true, // another segment is begun
-	"undelete.ErrCollector":     true, // a note
+	"undo.ErrCollector":         true, // a note
 	"recover.ErrEncryptedNodes": true, // a warning
 	"cli.ErrCancelled":          true, // the user's own answer needs no hint
 
-	"undelete.ErrMayBeCopy": true, "hashes.ErrUnconfirmed": true, // undelete and revert add their own hints
+	"undo.ErrMayBeCopy": true, "hashes.ErrUnconfirmed": true, // undelete and revert add their own hints
 
 	"agent.ErrDeployment": true, // agent adds the steps that remove it
 

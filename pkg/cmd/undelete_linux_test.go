@@ -16,7 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 // A user who agrees to wait for the end of a deletion has not seen the plan yet, and is asked
@@ -52,7 +52,7 @@ func TestUndeleteAsksAgain(t *testing.T) {
 	s.In, s.ErrOut = inner, inner
 	ctx, cancel := context.WithTimeout(t.Context(), commandLimit)
 	defer cancel()
-	code := s.Execute(undelete.WithLimits(ctx, undelete.Limits{Settle: time.Millisecond}), newRootCommand(s), slices.Concat([]string{"undelete",
+	code := s.Execute(undo.WithLimits(ctx, undo.Limits{Settle: time.Millisecond}), newRootCommand(s), slices.Concat([]string{"undelete",
 		"ns/shop", "-o", "wide"}, reach))
 	if code != cli.ExitError || ctx.Err() != nil {
 		t.Errorf("code %d, %s", code, out)

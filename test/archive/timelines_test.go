@@ -25,8 +25,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete/undeletetest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/undotest"
 )
 
 const (
@@ -199,14 +199,14 @@ func TestAcrossRecoveries(t *testing.T) {
 	a.wantHistory("late", wasGood, source.Moment{}, "created restored=true:removed restored=true:none")
 
 	etcdtest.Put(t, client.Raw(), "/registry/namespaces/default", string(registrytest.Stored(t, &corev1.Namespace{})))
-	options := undeletetest.Options(past.Live{Client: client}, undeletetest.All())
+	options := undotest.Options(past.Live{Client: client}, undotest.All())
 	options.Spec, options.Since.Moment = a.spec(), source.AtRevision(deleted)
-	plan, err := undelete.Prepare(t.Context(), options)
+	plan, err := undo.Prepare(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, inFirst := range map[string]bool{"early": true, "twice": false} {
-		i := slices.IndexFunc(plan.Objects, func(o undelete.Object) bool { return o.Name == name })
+		i := slices.IndexFunc(plan.Objects, func(o undo.Object) bool { return o.Name == name })
 		if i < 0 || plan.Objects[i].Stored().ModRevision < restore.DefaultBump != inFirst {
 			t.Errorf("%s doesn't come back from its last timeline: %+v", name, plan.Objects)
 		}

@@ -15,8 +15,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete/undeletetest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/undotest"
 )
 
 // TestUndeleteFromArchive restores a deleted namespace, whose history etcd has compacted, from the
@@ -66,15 +66,15 @@ func TestUndeleteFromArchive(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	target := undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
-	options := undeletetest.Options(past.Live{Client: client}, undelete.Selection{Target: target})
+	target := undo.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
+	options := undotest.Options(past.Live{Client: client}, undo.Selection{Target: target})
 	options.Spec = a.spec()
-	plan, err := undelete.Prepare(t.Context(), options)
+	plan, err := undo.Prepare(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer plan.Close()
-	if _, err := undelete.Run(t.Context(), plan); err != nil {
+	if _, err := undo.Run(t.Context(), plan); err != nil {
 		t.Fatal(err)
 	}
 	for path, want := range stored {

@@ -14,12 +14,12 @@ var exceptions = map[string]string{
 	"pkg/node/nodetest":               supportsTests,
 	"pkg/recover/rebuild/fittingtest": supportsTests,
 	"pkg/registry/registrytest":       supportsTests,
-	"pkg/undelete/undeletetest":       supportsTests,
+	"pkg/undo/undotest":               supportsTests,
 
 	"pkg/discover.Secret.Format":      hidesSecret,
 	"pkg/discover.Secret.MarshalText": hidesSecret,
 	"pkg/discover.Secret.String":      hidesSecret,
 
 	"pkg/deadline.ShiftClock": "the drills of backups let days pass with it",
-	"pkg/undelete.WithLimits": "tests shorten the waits of undelete with it",
+	"pkg/undo.WithLimits":     "tests shorten the waits of undelete with it",
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -185,7 +185,7 @@ func (o *tailOptions) hintUndelete() {
 	if o.prefix != "" {
 		args = append(args, "--etcd-prefix", o.prefix)
 	}
-	undo := undelete.Command(o.lost, args...)
+	undo := undo.Command(o.lost, args...)
 	o.Noticef("%s", command.Textf("hint: to bring back a deleted object, run for example: %s", undo).With(o.HintFlags))
 }
 

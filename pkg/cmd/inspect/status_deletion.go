@@ -13,7 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -24,7 +24,7 @@ func (o *statusOptions) noteDeletion(ctx context.Context, reached []*connect.Clu
 		return
 	}
 	if namespace := terminatingNamespace(ctx, reached[i].Kubernetes.Client, time.Now()); namespace != "" {
-		undo := undelete.Command(registry.Object{Resource: "namespaces", Name: namespace})
+		undo := undo.Command(registry.Object{Resource: "namespaces", Name: namespace})
 		note := warning.Note(warning.State, "namespace %s is being deleted. If that is a mistake, bring it back: %s", namespace, undo)
 		o.Noticef("%s", note.With(o.HintFlagsFor(reached[i].Cluster)).Line())
 	}

@@ -23,8 +23,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete/undeletetest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/undotest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/unfold"
 )
 
@@ -38,7 +38,7 @@ type stage struct {
 	home        string
 	clock       time.Time
 	environment map[string]string
-	limits      undelete.Limits
+	limits      undo.Limits
 	input       string            // for the next command
 	whole       map[string]string // the last value of each object before its deletion
 }
@@ -49,7 +49,7 @@ func newStage(t *testing.T) *stage {
 	c := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})
 	s := &stage{t: t, raw: c.Open(0).Raw(), home: t.TempDir(), clock: time.Now().Add(-4 * time.Minute), whole: map[string]string{}}
 	s.live = past.Live{Client: c.Open(0)}
-	s.limits = undelete.Limits{Settle: time.Millisecond, Noticed: time.Millisecond, Reacted: time.Millisecond} // no controller and no API server runs here
+	s.limits = undo.Limits{Settle: time.Millisecond, Noticed: time.Millisecond, Reacted: time.Millisecond} // no controller and no API server runs here
 	s.environment = map[string]string{"XDG_CACHE_HOME": s.home, "HOME": s.home}
 	s.reach = []string{"--endpoints", c.Members[0].ClientURL, "--kubeconfig", os.DevNull}
 	s.put("namespaces/kube-system")
@@ -150,7 +150,7 @@ func (s *stage) run(code int, args ...string) (out, all string) {
 	session, stdout, stderr := clitest.NewSession(s.environment)
 	session.In, s.input = strings.NewReader(s.input), ""
 	root := cli.NewRoot(session, NewUndeleteCommand(session), NewDiffCommand(session), NewRevertCommand(session), NewHistoryCommand(session), backupcmd.NewBackupCommand(session), backupcmd.NewTailCommand(session))
-	ctx, cancel := context.WithTimeout(undelete.WithLimits(s.t.Context(), s.limits), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(undo.WithLimits(s.t.Context(), s.limits), 3*time.Minute)
 	defer cancel()
 	if got := session.Execute(ctx, root, slices.Concat(args, s.reach)); got != code {
 		s.t.Fatalf("%q: exit code %d, want %d:\n%s%s", args, got, code, stdout, stderr)
@@ -265,7 +265,7 @@ func TestWholeAccident(t *testing.T) {
 	s.want(true, application...)
 	s.want(false, "pods/shop/web-1-a", "jobs/default/done", "replicasets/default/old")
 	var done struct {
-		Plan struct{ Objects []undelete.Object }
+		Plan struct{ Objects []undo.Object }
 	}
 	if err := json.Unmarshal([]byte(out), &done); err != nil {
 		t.Fatal(err)
@@ -565,12 +565,12 @@ func TestCollectedAfterThePlan(t *testing.T) {
 	s.putValue("secrets/default/late", "k8s:enc:aescbc:v1:key1:late")
 	s.put(claim, ownedBy(owner))
 	s.remove(owner)
-	o := undeletetest.Options(s.live, undeletetest.All())
+	o := undotest.Options(s.live, undotest.All())
 	o.Check = time.Second
 	plan := s.prepare(o)
 	s.remove("configmaps/default/late", "secrets/default/late")
 	s.mark(claim, ownedBy(owner))
-	result, err := undelete.Run(t.Context(), plan)
+	result, err := undo.Run(t.Context(), plan)
 	if result == nil || err == nil {
 		t.Fatal(result, err)
 	}

@@ -16,7 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
@@ -213,7 +213,7 @@ func TestDiffAndRevertAsJSON(t *testing.T) {
 		{"diff", "", false}, {"revert", "", false},
 	} {
 		out, _ := s.run(0, strings.Fields(fmt.Sprint(step.line, " cm/settings -n default -o json --at ", at))...)
-		var got undelete.Comparison
+		var got undo.Comparison
 		err := json.Unmarshal([]byte(out), &got)
 		if err != nil || got.Revision != at || got.Changed != step.changed || !strings.Contains(got.Diff, step.diff) || (got.Diff == "") != (step.diff == "") {
 			t.Errorf("%s: %v in:\n%s", step.line, err, out)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 // untilDecision collects notices, and ends the command when it has decided about a blocked deletion.
@@ -34,7 +34,7 @@ func (u *untilDecision) Write(p []byte) (int, error) {
 func (s *stage) decides(args, want string) {
 	s.t.Helper()
 	s.limits.Stuck = 100 * time.Millisecond
-	ctx, cancel := context.WithTimeout(undelete.WithLimits(s.t.Context(), s.limits), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(undo.WithLimits(s.t.Context(), s.limits), 3*time.Minute)
 	defer cancel()
 	session, _, _ := clitest.NewSession(s.environment)
 	notices := &untilDecision{end: cancel}
@@ -52,7 +52,7 @@ func TestRemovedBlockerIsNamed(t *testing.T) {
 	s.put("configmaps/default/held", held)
 	s.mark("configmaps/default/held", held)
 	s.limits.Stuck = 100 * time.Millisecond
-	ctx, cancel := context.WithTimeout(undelete.WithLimits(t.Context(), s.limits), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(undo.WithLimits(t.Context(), s.limits), 3*time.Minute)
 	defer cancel()
 	session, _, stderr := clitest.NewSession(s.environment)
 	session.ErrOut = onText{stderr, "bringing the objects back", cancel}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 const (
@@ -105,7 +105,7 @@ func TestCancelledResourceGetsItsDependents(t *testing.T) {
 	s.put(secret, ownedBy(widgetPath))
 	s.mark(widgetPath, heldWidget)
 	s.remove(secret)
-	target := undelete.NewTarget("/registry", "example.com", registry.Object{Resource: "widgets", Namespace: "default", Name: "big"})
+	target := undo.NewTarget("/registry", "example.com", registry.Object{Resource: "widgets", Namespace: "default", Name: "big"})
 	s.put(widgetPath, heldWidget) // a command has cancelled the deletion, and was then killed
 	if done := s.bringBack(s.prepare(s.one(target))).Outcome; done == nil || done.Written != 1 {
 		t.Errorf("%+v", done)
@@ -116,7 +116,7 @@ func TestCancelledResourceGetsItsDependents(t *testing.T) {
 	s.mark(widgetPath, heldWidget)
 	late := s.prepare(s.one(target))
 	s.remove(widgetPath)
-	if _, err := undelete.Run(t.Context(), late); err == nil || !strings.Contains(err.Error(), "has ended meanwhile") {
+	if _, err := undo.Run(t.Context(), late); err == nil || !strings.Contains(err.Error(), "has ended meanwhile") {
 		t.Errorf("a deletion that has ended after the plan: %v", err)
 	}
 }
@@ -220,7 +220,7 @@ func TestResourceStuckBeforeTheHistoryGetsItsDependents(t *testing.T) {
 	s.put(other, ownedBy("deployments/default/web"))
 	s.compact()
 	s.remove(secret, other)
-	target := undelete.NewTarget("/registry", "example.com", registry.Object{Resource: "widgets", Namespace: "default", Name: "big"})
+	target := undo.NewTarget("/registry", "example.com", registry.Object{Resource: "widgets", Namespace: "default", Name: "big"})
 	if notes := s.bringBack(s.prepare(s.one(target))).Plan.Notes; !strings.Contains(fmt.Sprint(notes), "only in a backup") {
 		t.Errorf("%+v", notes)
 	}

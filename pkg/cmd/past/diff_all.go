@@ -7,26 +7,26 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 // runAll lists all objects that are not as they were.
-func (o *revertOptions) runAll(ctx context.Context, cluster *connect.Cluster, target undelete.Target) error {
+func (o *revertOptions) runAll(ctx context.Context, cluster *connect.Cluster, target undo.Target) error {
 	env, err := o.env(ctx, cluster)
 	if err != nil {
 		return err
 	}
-	list, err := undelete.CompareAll(ctx, env, target.Prefix(), o.namespace, o.moment)
+	list, err := undo.CompareAll(ctx, env, target.Prefix(), o.namespace, o.moment)
 	if err != nil {
 		return err
 	}
 	return o.Print(render.Object{Kind: "Differences", Value: *list}, func(s *render.Screen) { viewDifferences(s, list) })
 }
 
-func viewDifferences(s *render.Screen, list *undelete.Differences) {
+func viewDifferences(s *render.Screen, list *undo.Differences) {
 	then := momentText(s, list.Time, list.Revision)
-	tones := map[undelete.Action]render.Tone{
-		undelete.ActionCreated: render.Good, undelete.ActionDeleted: render.Bad, undelete.ActionDeleting: render.Bad, undelete.ActionReplaced: render.Warn,
+	tones := map[undo.Action]render.Tone{
+		undo.ActionCreated: render.Good, undo.ActionDeleted: render.Bad, undo.ActionDeleting: render.Bad, undo.ActionReplaced: render.Warn,
 	}
 	table := render.Table{Columns: []render.Column{{Title: "ACTION"}, {Title: "OBJECT"}, {Title: "FIELDS", Min: 12}}, Limit: limitOn(s, 16)}
 	for _, d := range list.Differences {
@@ -49,7 +49,7 @@ func viewDifferences(s *render.Screen, list *undelete.Differences) {
 }
 
 // someFields names the first fields that have changed.
-func someFields(d undelete.Difference) string {
+func someFields(d undo.Difference) string {
 	const some = 3
 	switch {
 	case d.Encrypted:

@@ -13,11 +13,11 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 // showDifference writes a unified diff to w, or runs the program that "kubectl diff" would run. It adds no header.
-func showDifference(ctx context.Context, s *cli.Session, w io.Writer, c undelete.Comparison) error {
+func showDifference(ctx context.Context, s *cli.Session, w io.Writer, c undo.Comparison) error {
 	if program := strings.Fields(s.Getenv("KUBECTL_EXTERNAL_DIFF")); len(program) > 0 {
 		if err := externalDiff(ctx, s, w, program, c.Sides); err != nil {
 			return command.WithHint(fmt.Errorf("run %s: %w", program[0], err), "use the built-in diff instead: unset KUBECTL_EXTERNAL_DIFF")
@@ -34,7 +34,7 @@ func showDifference(ctx context.Context, s *cli.Session, w io.Writer, c undelete
 }
 
 // externalDiff runs a program on two folders, as kubectl does.
-func externalDiff(ctx context.Context, s *cli.Session, w io.Writer, program []string, sides [2]undelete.Side) (err error) {
+func externalDiff(ctx context.Context, s *cli.Session, w io.Writer, program []string, sides [2]undo.Side) (err error) {
 	dir, err := os.MkdirTemp("", "kubectl-etcd-diff-")
 	if err != nil {
 		return err

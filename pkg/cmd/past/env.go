@@ -21,20 +21,20 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
-// env returns what package undelete needs of a cluster, the flags and the terminal. cluster is nil if the API server is read.
-func (o *objectOptions) env(ctx context.Context, cluster *connect.Cluster) (undelete.Env, error) {
-	env := undelete.Env{
+// env returns what package undo needs of a cluster, the flags and the terminal. cluster is nil if the API server is read.
+func (o *objectOptions) env(ctx context.Context, cluster *connect.Cluster) (undo.Env, error) {
+	env := undo.Env{
 		APIServer: o.server, Timeout: o.Timeout, Spec: o.spec, Log: o.Log,
-		Clients: undelete.Clients{
+		Clients: undo.Clients{
 			API: o.api, Core: o.coreAPI, Metadata: o.metadataAPI, Timeout: connect.APITimeout,
-			Servers:       func() (undelete.Servers, error) { return nil, nil },
+			Servers:       func() (undo.Servers, error) { return nil, nil },
 			HasKubeconfig: o.HasKubeconfig(), NamesKubeconfig: o.NamesKubeconfig(),
 		},
-		Flags: undelete.Flags{Backup: o.backupFlags, EncryptionConfig: o.config, EtcdPrefix: o.prefix},
-		User: undelete.User{
+		Flags: undo.Flags{Backup: o.backupFlags, EncryptionConfig: o.config, EtcdPrefix: o.prefix},
+		User: undo.User{
 			Step:   func(text string) { o.Stepf("%s", text) },
 			Detail: func(text string) { o.Detailf("%s", text) },
 			Notice: func(text command.Text) { o.Noticef("%s", text.With(o.HintFlags)) },
@@ -46,12 +46,12 @@ func (o *objectOptions) env(ctx context.Context, cluster *connect.Cluster) (unde
 	}
 	member, err := readerOf(ctx, &o.Target, cluster)
 	if err != nil {
-		return undelete.Env{}, err
+		return undo.Env{}, err
 	}
 	live := o.spare(member, true)
 	o.AddEtcd(&o.spec, cluster, live)
 	env.Etcd, env.Spec, env.Access, env.OtherEtcds = live, o.spec, accessTo(cluster), inOtherEtcds(cluster)
-	env.Clients.Servers = func() (undelete.Servers, error) { return o.servers(cluster.Kubernetes) }
+	env.Clients.Servers = func() (undo.Servers, error) { return o.servers(cluster.Kubernetes) }
 	return env, nil
 }
 
@@ -85,16 +85,16 @@ func (o *objectOptions) backupFlags(spec source.Spec) []string {
 }
 
 // accessTo returns how an etcd was chosen.
-func accessTo(c *connect.Cluster) undelete.Access {
+func accessTo(c *connect.Cluster) undo.Access {
 	switch {
 	case c.Kubernetes != nil && c.Name == "main":
-		return undelete.ByAPIServer
+		return undo.ByAPIServer
 	case c.Kubernetes != nil:
-		return undelete.InCluster
+		return undo.InCluster
 	case c.Transport == connect.OnNode:
-		return undelete.ByNode
+		return undo.ByNode
 	}
-	return undelete.ByAddress
+	return undo.ByAddress
 }
 
 // coreAPI returns a client for namespaces, volumes, ConfigMaps and Events.
@@ -108,7 +108,7 @@ func (o *objectOptions) coreAPI() (coreclient.CoreV1Interface, error) {
 }
 
 // servers returns the API servers of the cluster. k is nil if etcd was not found through them.
-func (o *objectOptions) servers(k *connect.Kubernetes) (undelete.Servers, error) {
+func (o *objectOptions) servers(k *connect.Kubernetes) (undo.Servers, error) {
 	if k == nil { // the kubeconfig leads to only one of them, so there is a pause instead
 		return nil, nil
 	}
@@ -119,7 +119,7 @@ func (o *objectOptions) servers(k *connect.Kubernetes) (undelete.Servers, error)
 	configs := map[string]*rest.Config{}
 	for _, server := range k.APIServers {
 		if server.Pod == "" { // no port-forward leads to it, so there is a pause too
-			return undelete.Servers{}, nil
+			return undo.Servers{}, nil
 		}
 		if server.URL != "" {
 			configs[server.Pod] = k.ServerConfig(config, server)
@@ -128,7 +128,7 @@ func (o *objectOptions) servers(k *connect.Kubernetes) (undelete.Servers, error)
 	if len(configs) == 0 {
 		configs[config.Host] = config
 	}
-	servers := undelete.Servers{}
+	servers := undo.Servers{}
 	for name, config := range configs {
 		config.Timeout = connect.APITimeout
 		client, err := discovery.NewDiscoveryClientForConfig(config)
@@ -141,23 +141,23 @@ func (o *objectOptions) servers(k *connect.Kubernetes) (undelete.Servers, error)
 }
 
 // api returns a client for objects of any type.
-func (o *objectOptions) api() (undelete.API, error) {
+func (o *objectOptions) api() (undo.API, error) {
 	config, err := o.RESTConfig()
 	if err != nil {
-		return undelete.API{}, err
+		return undo.API{}, err
 	}
 	config.QPS = -1 // requests are sent one by one, and the default allows only 5 a second
 
 	config.Timeout = cmp.Or(config.Timeout, time.Minute) // the API server's own limit, which a proxy before it may lack
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
-		return undelete.API{}, fmt.Errorf("make Kubernetes client: %w", err)
+		return undo.API{}, fmt.Errorf("make Kubernetes client: %w", err)
 	}
 	types, err := o.Kube.ToDiscoveryClient()
 	if err != nil {
-		return undelete.API{}, fmt.Errorf("ask for the API's resources: %w", err)
+		return undo.API{}, fmt.Errorf("ask for the API's resources: %w", err)
 	}
-	return undelete.API{Client: client, Mapper: explainingMapper{restmapper.NewDeferredDiscoveryRESTMapper(types), types}, WithoutEtcd: o.server != nil}, nil
+	return undo.API{Client: client, Mapper: explainingMapper{restmapper.NewDeferredDiscoveryRESTMapper(types), types}, WithoutEtcd: o.server != nil}, nil
 }
 
 // metadataAPI returns a client that lists the names of objects of any type.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 // planOf returns what a dry run would do with each object.
@@ -128,7 +128,7 @@ func TestAStuckNamespaceHoldsUpOnlyWhatNeedsIt(t *testing.T) {
 	s.mark("namespaces/shop")
 	s.mark("namespaces/tools")
 	s.remove(slices.Concat(free[1:], free[:1], waiting)...)
-	o, waits := s.one(undelete.Several("/registry/", nil)), 0
+	o, waits := s.one(undo.Several("/registry/", nil)), 0
 	o.Several = true
 	o.User.Step = func(text string) {
 		if !strings.HasPrefix(text, "waiting until the deletion") {

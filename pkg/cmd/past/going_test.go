@@ -21,14 +21,14 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete/undeletetest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/undotest"
 )
 
 // prepare plans with the engine alone, so that a test can act between its calls.
-func (s *stage) prepare(o undelete.Options) *undelete.Plan {
+func (s *stage) prepare(o undo.Options) *undo.Plan {
 	s.t.Helper()
-	plan, err := undelete.Prepare(undelete.WithLimits(s.t.Context(), s.limits), o)
+	plan, err := undo.Prepare(undo.WithLimits(s.t.Context(), s.limits), o)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -36,14 +36,14 @@ func (s *stage) prepare(o undelete.Options) *undelete.Plan {
 }
 
 // one returns the options to bring back a target.
-func (s *stage) one(target undelete.Target) undelete.Options {
-	return undeletetest.Options(s.live, undelete.Selection{Target: target})
+func (s *stage) one(target undo.Target) undo.Options {
+	return undotest.Options(s.live, undo.Selection{Target: target})
 }
 
 // bringBack runs a plan, after which nothing may be missing.
-func (s *stage) bringBack(plan *undelete.Plan) *undelete.Result {
+func (s *stage) bringBack(plan *undo.Plan) *undo.Result {
 	s.t.Helper()
-	result, err := undelete.Run(undelete.WithLimits(s.t.Context(), s.limits), plan)
+	result, err := undo.Run(undo.WithLimits(s.t.Context(), s.limits), plan)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -51,13 +51,13 @@ func (s *stage) bringBack(plan *undelete.Plan) *undelete.Result {
 }
 
 // undoWhile brings back a target that has to be waited for. meanwhile plays the controllers during the wait.
-func (s *stage) undoWhile(target undelete.Target, meanwhile func()) {
+func (s *stage) undoWhile(target undo.Target, meanwhile func()) {
 	s.t.Helper()
 	s.bringBack(s.prepare(s.waitWhile(s.one(target), meanwhile)))
 }
 
 // waitWhile calls meanwhile when the wait for a deletion begins. The test fails unless there is one.
-func (s *stage) waitWhile(o undelete.Options, meanwhile func()) undelete.Options {
+func (s *stage) waitWhile(o undo.Options, meanwhile func()) undo.Options {
 	asked := false
 	o.User.Step = func(text string) {
 		if strings.HasPrefix(text, "waiting until the deletion") && !asked {
@@ -90,7 +90,7 @@ func TestDependentThatIsStillGoing(t *testing.T) {
 	} {
 		s.says(0, "undelete -n default --dry-run "+args, "1 configmap, 1 persistentvolumeclaim, 1 statefulset", "still being deleted: persistentvolumeclaims default/data")
 	}
-	s.undoWhile(undelete.NewTarget("/registry", "apps", registry.Object{Resource: "statefulsets", Namespace: "default", Name: "db"}), func() {
+	s.undoWhile(undo.NewTarget("/registry", "apps", registry.Object{Resource: "statefulsets", Namespace: "default", Name: "db"}), func() {
 		s.remove(claim, below)
 		s.compact()
 	})
@@ -115,7 +115,7 @@ func TestNamedClaimThatIsStillGoing(t *testing.T) {
 	for _, args := range []string{"", "--from-file " + file, "--archive " + archive, fmt.Sprint("--at ", at)} {
 		s.says(0, "undelete pvc/data -n default --dry-run "+args, "1 configmap, 1 persistentvolumeclaim", "still being deleted: persistentvolumeclaims default/data")
 	}
-	s.undoWhile(undelete.NewTarget("/registry", "", registry.Object{Resource: "persistentvolumeclaims", Namespace: "default", Name: "data"}), func() {
+	s.undoWhile(undo.NewTarget("/registry", "", registry.Object{Resource: "persistentvolumeclaims", Namespace: "default", Name: "data"}), func() {
 		s.remove(claim, below)
 		s.compact()
 	})
@@ -135,7 +135,7 @@ func TestTwoNamespacesThatAreStillGoing(t *testing.T) {
 	s.mark("namespaces/b")
 	s.remove(all[0])
 	s.says(0, "undelete ns/a ns/b --dry-run", "2 configmaps, 2 namespaces")
-	target := undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces"})
+	target := undo.NewTarget("/registry", "", registry.Object{Resource: "namespaces"})
 	target.Selector.Names = []string{"a", "b"}
 	s.undoWhile(target, func() {
 		s.remove(all[1:]...)
@@ -153,7 +153,7 @@ func TestWhatAGoingNamespaceOwns(t *testing.T) {
 			s.put("namespaces/shop")
 			s.put(owned, ownedBy("namespaces/shop"))
 			s.mark("namespaces/shop")
-			s.undoWhile(undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}), func() {
+			s.undoWhile(undo.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}), func() {
 				if s.remove("namespaces/shop", owned); compacted {
 					s.compact()
 				}
@@ -203,7 +203,7 @@ func TestWebhookWaitsForItsPods(t *testing.T) {
 	s.put(service)
 	s.put(webhook, `/"webhooks": [{"clientConfig": {"service": {"namespace": "default", "name": "guard"}}}]`)
 	s.remove(service, webhook)
-	o := undeletetest.Options(s.live, undeletetest.All())
+	o := undotest.Options(s.live, undotest.All())
 	s.useAPIServer(&o)
 	waited := false
 	o.User.Step = func(text string) {
@@ -221,11 +221,11 @@ func TestWebhookWaitsForItsPods(t *testing.T) {
 }
 
 // useAPIServer gives the options an API server of this etcd, which knows no other type than namespaces.
-func (s *stage) useAPIServer(o *undelete.Options) {
+func (s *stage) useAPIServer(o *undo.Options) {
 	system := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: metav1.NamespaceSystem, UID: ownUID}}
-	api := undelete.API{Client: dynamicfake.NewSimpleDynamicClient(scheme.Scheme, system), Mapper: meta.MultiRESTMapper{}}
-	o.Access = undelete.ByAPIServer
-	o.Clients.API = func() (undelete.API, error) { return api, nil }
+	api := undo.API{Client: dynamicfake.NewSimpleDynamicClient(scheme.Scheme, system), Mapper: meta.MultiRESTMapper{}}
+	o.Access = undo.ByAPIServer
+	o.Clients.API = func() (undo.API, error) { return api, nil }
 	o.Clients.Core = func() (coreclient.CoreV1Interface, error) { return fake.NewClientset().CoreV1(), nil }
 }
 
@@ -249,26 +249,26 @@ func TestNamespaceGoesWhileTheHistoryIsRead(t *testing.T) {
 			s.put("configmaps/shop/settings")
 			s.mark("namespaces/shop")
 			live := &overtaken{s.live, s.remove("configmaps/shop/settings", "namespaces/shop") - 1}
-			var selection undelete.Selection
+			var selection undo.Selection
 			switch by {
 			case "period":
-				selection = undeletetest.All()
+				selection = undotest.All()
 			case "selector":
-				selection.Target = undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces"})
+				selection.Target = undo.NewTarget("/registry", "", registry.Object{Resource: "namespaces"})
 				selection.Target.Selector.Names = []string{"shop"}
 			case "moment":
-				selection.Target = undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
+				selection.Target = undo.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
 				selection.At.Moment = source.AtRevision(live.head - 1)
 			}
-			s.bringBack(s.prepare(s.waitWhile(undeletetest.Options(live, selection), func() { live.head = 0 })))
+			s.bringBack(s.prepare(s.waitWhile(undotest.Options(live, selection), func() { live.head = 0 })))
 			s.want(true, "namespaces/shop", "configmaps/shop/settings")
 		})
 	}
 }
 
-func (s *stage) list(o undelete.Options) *undelete.Deletions {
+func (s *stage) list(o undo.Options) *undo.Deletions {
 	s.t.Helper()
-	list, err := undelete.List(s.t.Context(), o)
+	list, err := undo.List(s.t.Context(), o)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -283,9 +283,9 @@ func TestCheckCoversWhatWasIncluded(t *testing.T) {
 	s.put(role, `"annotations": {"meta.helm.sh/release-namespace": "shop"}`)
 	s.put(late, ownedBy(role))
 	s.remove(role, "namespaces/shop")
-	o := s.one(undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
+	o := s.one(undo.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
 	o.Check = time.Second
-	o.User.Include = func(context.Context, undelete.Target, []undelete.Object) (bool, error) { return true, nil }
+	o.User.Include = func(context.Context, undo.Target, []undo.Object) (bool, error) { return true, nil }
 	plan := s.prepare(o)
 	s.remove(late)
 	s.bringBack(plan)
@@ -326,7 +326,7 @@ func TestChoiceOfAForgottenDeletion(t *testing.T) {
 	s.put("namespaces/shop")
 	s.put("configmaps/shop/settings")
 	s.mark("namespaces/shop")
-	list := s.list(undeletetest.Options(s.live, undeletetest.All()))
+	list := s.list(undotest.Options(s.live, undotest.All()))
 	s.remove("configmaps/shop/settings", "namespaces/shop")
 	s.compact()
 	if plan, err := list.PrepareNewest(t.Context()); !errors.Is(err, past.ErrForgotten) {
@@ -350,14 +350,14 @@ func TestContentOfAnOwnedNamespace(t *testing.T) {
 			s.remove(tenant)
 			s.mark(namespace, ownedBy(tenant))
 			definition := registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"}
-			o := s.waitWhile(s.one(undelete.NewTarget("/registry", "apiextensions.k8s.io", definition)), func() { s.remove(widgets) })
-			prepare := func(ctx context.Context) (*undelete.Plan, error) { return undelete.Prepare(ctx, o) }
+			o := s.waitWhile(s.one(undo.NewTarget("/registry", "apiextensions.k8s.io", definition)), func() { s.remove(widgets) })
+			prepare := func(ctx context.Context) (*undo.Plan, error) { return undo.Prepare(ctx, o) }
 			if by == "period" {
-				o.Selection = undeletetest.All()
+				o.Selection = undotest.All()
 				prepare = s.list(o).PrepareNewest
 			}
 			s.remove(settings, namespace)
-			plan, err := prepare(undelete.WithLimits(t.Context(), s.limits))
+			plan, err := prepare(undo.WithLimits(t.Context(), s.limits))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -390,7 +390,7 @@ func TestGuessOutlastsACompaction(t *testing.T) {
 	s.put(owner)
 	s.putValue(secret, "k8s:enc:aescbc:v1:key1:of-web")
 	s.remove(owner, secret)
-	o := s.one(undelete.NewTarget("/registry", "apps", registry.Object{Resource: "deployments", Namespace: "default", Name: "web"}))
+	o := s.one(undo.NewTarget("/registry", "apps", registry.Object{Resource: "deployments", Namespace: "default", Name: "web"}))
 	o.Check = time.Second
 	o.User.Checking = func() {
 		s.compact()

@@ -17,7 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -97,12 +97,12 @@ func (o *objectOptions) nameUnread() {
 		}
 	}
 	if len(types) > 0 {
-		o.Warn(warning.Note(warning.Scope, "not read, because they can't be listed: %s", undelete.SomeTypes(types)))
+		o.Warn(warning.Note(warning.Scope, "not read, because they can't be listed: %s", undo.SomeTypes(types)))
 	}
 }
 
 // withAPIServer is withTarget for the API server. do gets no cluster.
-func (o *objectOptions) withAPIServer(ctx context.Context, do func(context.Context, *connect.Cluster, undelete.Target) error) error {
+func (o *objectOptions) withAPIServer(ctx context.Context, do func(context.Context, *connect.Cluster, undo.Target) error) error {
 	target, err := o.targetIn(ctx, apiserver.Prefix)
 	if err != nil {
 		return err

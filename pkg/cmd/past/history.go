@@ -15,7 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 const historyExample = `  # What changed in a Deployment in the last minutes?
@@ -89,7 +89,7 @@ type objectHistory struct {
 	withArchive, withKeys string
 }
 
-func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, target undelete.Target) error {
+func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, target undo.Target) error {
 	o.spec.Prefix = target.Prefix()
 	if !o.spec.NamesBackup() && cluster != nil {
 		live, err := readerOf(ctx, &o.Target, cluster)

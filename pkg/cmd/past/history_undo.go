@@ -7,7 +7,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 // change is a change of an object, with the way back.
@@ -19,10 +19,10 @@ type change struct {
 }
 
 // withUndo returns the changes of a history with their commands.
-func (o *historyOptions) withUndo(target undelete.Target, edits source.Edits) []change {
+func (o *historyOptions) withUndo(target undo.Target, edits source.Edits) []change {
 	changes := make([]change, len(edits.List))
 	restored := slices.ContainsFunc(edits.Breaks, func(b source.Crossing) bool { return b.Restored })
-	env := undelete.Env{Flags: undelete.Flags{EncryptionConfig: o.config, EtcdPrefix: o.prefix}}
+	env := undo.Env{Flags: undo.Flags{EncryptionConfig: o.config, EtcdPrefix: o.prefix}}
 	undo := func(name string, first source.Edit, at bool) string {
 		flags := o.flagsFor(first, restored)
 		if at {

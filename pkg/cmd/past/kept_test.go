@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 // nextDay makes etcd forget its history, and adds a full backup to the archive. It returns a time after that backup.
@@ -67,7 +67,7 @@ func TestDeletionBetweenKeptBases(t *testing.T) {
 	s.says(0, "undelete", "nothing is missing that the backup has", "what existed only between two of them is not known")
 	s.neverSays(s.says(1, "undelete --at "+first, "no deletion was found, but only the changes from"), "nothing is missing")
 	out, _ := s.run(1, "undelete", "--at", first, "-o", "json")
-	var list undelete.Deletions
+	var list undo.Deletions
 	if err := json.Unmarshal([]byte(out), &list); err != nil || !list.Partial || len(list.Compared) != 3 {
 		t.Errorf("%v: %s", err, out)
 	}

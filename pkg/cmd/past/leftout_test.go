@@ -12,7 +12,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 	"github.com/kubectl-etcd/kubectl-etcd/test/unfold"
 )
 
@@ -33,7 +33,7 @@ func (w onText) Write(text []byte) (int, error) {
 func TestResultOfTheCheck(t *testing.T) {
 	s := newStage(t)
 	var paths, named []string
-	for i := range undelete.FewNames + 1 {
+	for i := range undo.FewNames + 1 {
 		paths, named = append(paths, fmt.Sprint("clusterroles/r", i)), append(named, fmt.Sprintf("clusterroles r%d is missing: it was deleted again", i))
 		s.put(paths[i])
 	}
@@ -151,10 +151,10 @@ func TestDeletedJustBeforeTheNamespace(t *testing.T) {
 			}
 			out, all := s.run(1, strings.Fields("undelete -o json "+args+atOnce)...)
 			var done struct {
-				Result  undelete.Verdict
+				Result  undo.Verdict
 				Missing []struct{ Name string }
 			}
-			if err := json.Unmarshal([]byte(out), &done); err != nil || done.Result != undelete.Incomplete || len(done.Missing) != 3 {
+			if err := json.Unmarshal([]byte(out), &done); err != nil || done.Result != undo.Incomplete || len(done.Missing) != 3 {
 				t.Fatalf("%v, want 3 missing objects:\n%s", err, all)
 			}
 			s.follow(all)
@@ -172,7 +172,7 @@ func TestDeletedJustBeforeTheOwner(t *testing.T) {
 	s.put(owner)
 	s.put(pod, ownedBy(owner))
 	var owned []string
-	for i := range undelete.FewNames + 1 {
+	for i := range undo.FewNames + 1 {
 		owned = append(owned, fmt.Sprint("configmaps/default/c", i))
 		s.put(owned[i], ownedBy(owner))
 	}

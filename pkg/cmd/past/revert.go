@@ -12,7 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 const diffExample = `  # What changed in the last two minutes?
@@ -96,15 +96,15 @@ func (o *revertOptions) command(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-func (o *revertOptions) run(ctx context.Context, cluster *connect.Cluster, target undelete.Target) error {
+func (o *revertOptions) run(ctx context.Context, cluster *connect.Cluster, target undo.Target) error {
 	env, err := o.env(ctx, cluster)
 	if err != nil {
 		return err
 	}
 	if o.change {
-		return o.revert(ctx, undelete.RevertOptions{Env: env, Target: target, At: o.moment, OtherCluster: o.force, DryRun: o.dryRun})
+		return o.revert(ctx, undo.RevertOptions{Env: env, Target: target, At: o.moment, OtherCluster: o.force, DryRun: o.dryRun})
 	}
-	comparison, err := undelete.Compare(ctx, env, target, o.moment)
+	comparison, err := undo.Compare(ctx, env, target, o.moment)
 	if err != nil {
 		return err
 	}
@@ -121,8 +121,8 @@ func (o *revertOptions) run(ctx context.Context, cluster *connect.Cluster, targe
 }
 
 // revert shows the difference, asks, and changes the object back.
-func (o *revertOptions) revert(ctx context.Context, options undelete.RevertOptions) error {
-	plan, err := undelete.PrepareRevert(ctx, options)
+func (o *revertOptions) revert(ctx context.Context, options undo.RevertOptions) error {
+	plan, err := undo.PrepareRevert(ctx, options)
 	if err != nil {
 		return err
 	}
@@ -144,7 +144,7 @@ func (o *revertOptions) revert(ctx context.Context, options undelete.RevertOptio
 			return err
 		}
 	}
-	result, err := undelete.Revert(ctx, plan)
+	result, err := undo.Revert(ctx, plan)
 	switch {
 	case result.Remaining != nil:
 		o.Noticef("after the change, this still differs:")
@@ -159,7 +159,7 @@ func (o *revertOptions) revert(ctx context.Context, options undelete.RevertOptio
 }
 
 // show shows the header and the difference. If the standard output is for a program, people need them only around a change.
-func (o *revertOptions) show(ctx context.Context, c undelete.Comparison) error {
+func (o *revertOptions) show(ctx context.Context, c undo.Comparison) error {
 	if o.Format.Structured() && o.dryRun {
 		return nil
 	}
@@ -181,7 +181,7 @@ func (o *revertOptions) besideDiff(view func(*render.Screen)) error {
 }
 
 // printStructured prints the result, if the standard output is for a program.
-func (o *revertOptions) printStructured(c undelete.Comparison) error {
+func (o *revertOptions) printStructured(c undo.Comparison) error {
 	if !o.Format.Structured() {
 		return nil
 	}

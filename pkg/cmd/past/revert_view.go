@@ -3,16 +3,16 @@ package past
 import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 // viewDiffHeader comes before the diff of an object, and says what the diff calls "then".
-func viewDiffHeader(s *render.Screen, c undelete.Comparison) {
+func viewDiffHeader(s *render.Screen, c undo.Comparison) {
 	s.Header(objectName(c), `"then" is `+momentText(s, c.Time, c.Revision))
 }
 
 // viewCompared ends the output of diff.
-func viewCompared(s *render.Screen, c undelete.Comparison) {
+func viewCompared(s *render.Screen, c undo.Comparison) {
 	if c.Diff == "" {
 		s.Result(render.Good, "nothing to do", objectName(c)+" is "+asItWas(s, c))
 		return
@@ -21,7 +21,7 @@ func viewCompared(s *render.Screen, c undelete.Comparison) {
 }
 
 // viewRevertPlan follows the diff of a revert.
-func viewRevertPlan(s *render.Screen, plan *undelete.RevertPlan, dryRun bool) {
+func viewRevertPlan(s *render.Screen, plan *undo.RevertPlan, dryRun bool) {
 	switch {
 	case plan.Refusal != nil: // the error is the result
 		return
@@ -36,7 +36,7 @@ func viewRevertPlan(s *render.Screen, plan *undelete.RevertPlan, dryRun bool) {
 	}
 }
 
-func viewReverted(s *render.Screen, done undelete.RevertResult) {
+func viewReverted(s *render.Screen, done undo.RevertResult) {
 	if done.Diff == "" {
 		s.Result(render.Good, "done", "the fields of "+objectName(done.Comparison)+" have their earlier managers")
 		return
@@ -49,8 +49,8 @@ func viewReverted(s *render.Screen, done undelete.RevertResult) {
 	s.Next("hint", done.ForTheRest.String())
 }
 
-func objectName(c undelete.Comparison) string { return undelete.Target{Object: c.Object}.Describe() }
+func objectName(c undo.Comparison) string { return undo.Target{Object: c.Object}.Describe() }
 
-func asItWas(s *render.Screen, c undelete.Comparison) string {
+func asItWas(s *render.Screen, c undo.Comparison) string {
 	return "as it was at " + momentText(s, c.Time, c.Revision) + c.Except
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
@@ -25,7 +25,7 @@ func inShop(resource, name string) registry.Object {
 }
 
 func TestHistoryScreens(t *testing.T) {
-	target := undelete.NewTarget("/registry", "", inShop("configmaps", "settings"))
+	target := undo.NewTarget("/registry", "", inShop("configmaps", "settings"))
 	session, _, _ := clitest.NewSession(nil)
 	o := &historyOptions{objectOptions: newObjectOptions(session)}
 	history := func(edits ...past.Edit) objectHistory {
@@ -58,10 +58,10 @@ func TestHistoryScreens(t *testing.T) {
 
 func TestDiffAndRevertScreens(t *testing.T) {
 	const diff = "--- %s\n+++ %s\n@@ -1,4 +1,4 @@\n apiVersion: v1\n data:\n-  color: %s\n+  color: %s\n kind: ConfigMap\n"
-	same := undelete.Comparison{Object: inShop("configmaps", "settings"), Revision: 48176, Time: beforeNoon(120)}
+	same := undo.Comparison{Object: inShop("configmaps", "settings"), Revision: 48176, Time: beforeNoon(120)}
 	forward, back := same, same
 	forward.Diff, back.Diff = fmt.Sprintf(diff, "then", "now", "green", "red"), fmt.Sprintf(diff, "now", "then", "red", "green")
-	around := func(c undelete.Comparison, end func(*render.Screen)) func(*render.Screen) {
+	around := func(c undo.Comparison, end func(*render.Screen)) func(*render.Screen) {
 		return func(s *render.Screen) {
 			viewDiffHeader(s, c)
 			viewDifference(s, c.Diff)
@@ -70,12 +70,12 @@ func TestDiffAndRevertScreens(t *testing.T) {
 	}
 	clitest.Screen(t, "diff", around(forward, func(s *render.Screen) { viewCompared(s, forward) }))
 	clitest.Screen(t, "diff-same", around(same, func(s *render.Screen) { viewCompared(s, same) }))
-	clitest.Screen(t, "revert-plan", around(back, func(s *render.Screen) { viewRevertPlan(s, &undelete.RevertPlan{Comparison: back}, true) }))
-	clitest.Screen(t, "revert", around(back, func(s *render.Screen) { viewReverted(s, undelete.RevertResult{Comparison: back}) }))
-	all := &undelete.Differences{Revision: 48176, Time: beforeNoon(120), StatusOnly: 7, Differences: []undelete.Difference{
-		{Action: undelete.ActionChanged, Object: inShop("configmaps", "settings"), Fields: []string{".data.color"}},
-		{Action: undelete.ActionDeleted, Object: inShop("secrets", "db")},
-		{Action: undelete.ActionCreated, Object: inShop("services", "cache")},
+	clitest.Screen(t, "revert-plan", around(back, func(s *render.Screen) { viewRevertPlan(s, &undo.RevertPlan{Comparison: back}, true) }))
+	clitest.Screen(t, "revert", around(back, func(s *render.Screen) { viewReverted(s, undo.RevertResult{Comparison: back}) }))
+	all := &undo.Differences{Revision: 48176, Time: beforeNoon(120), StatusOnly: 7, Differences: []undo.Difference{
+		{Action: undo.ActionChanged, Object: inShop("configmaps", "settings"), Fields: []string{".data.color"}},
+		{Action: undo.ActionDeleted, Object: inShop("secrets", "db")},
+		{Action: undo.ActionCreated, Object: inShop("services", "cache")},
 	}}
 	clitest.Screen(t, "diff-all", func(s *render.Screen) { viewDifferences(s, all) })
 }
@@ -86,8 +86,8 @@ func TestAtScreens(t *testing.T) {
 }
 
 func TestUndeleteScreens(t *testing.T) {
-	shop := undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
-	none := undelete.Deletions{Begin: beforeNoon(480), End: clitest.Noon, Now: clitest.Noon}
+	shop := undo.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
+	none := undo.Deletions{Begin: beforeNoon(480), End: clitest.Noon, Now: clitest.Noon}
 	list := none
 	list.Forgetting, list.Housekeeping = "etcd forgets the oldest of these in about 6 minutes", 12
 	list.Accidents = []history.Accident{
@@ -98,32 +98,32 @@ func TestUndeleteScreens(t *testing.T) {
 	clitest.Screen(t, "undelete-list", func(s *render.Screen) { viewDeletions(s, &list, command.Flags{}) })
 	clitest.Screen(t, "undelete-none", func(s *render.Screen) { viewDeletions(s, &none, command.Flags{}) })
 
-	web := undelete.Object{Object: inShop("services", "web")}
-	plan := &undelete.Plan{
+	web := undo.Object{Object: inShop("services", "web")}
+	plan := &undo.Plan{
 		Target: shop, Revision: 48210, DeletedAt: new(beforeNoon(40)),
-		Objects: []undelete.Object{
+		Objects: []undo.Object{
 			{Object: shop.Object}, web, {Object: inShop("deployments", "web")}, {Object: inShop("secrets", "db")}, {Object: inShop("secrets", "tls")},
 		},
-		Rebuilt:  []undelete.Left{{Object: undelete.Object{Object: inShop("pods", "web-1")}}},
-		Notes:    []undelete.Note{{Text: "gets a new load balancer, perhaps with another address", Objects: []undelete.Object{web}}},
-		Cautions: undelete.Cautions{PastAdmission: true, ForgottenFrom: beforeNoon(40).Add(past.CompactionInterval)},
+		Rebuilt:  []undo.Left{{Object: undo.Object{Object: inShop("pods", "web-1")}}},
+		Notes:    []undo.Note{{Text: "gets a new load balancer, perhaps with another address", Objects: []undo.Object{web}}},
+		Cautions: undo.Cautions{PastAdmission: true, ForgottenFrom: beforeNoon(40).Add(past.CompactionInterval)},
 	}
 	clitest.Screen(t, "undelete-plan", func(s *render.Screen) { viewQuestion(s, plan) })
-	done := undelete.Result{Plan: plan, Verdict: undelete.OK, Outcome: &undelete.Outcome{Written: 5, Took: 1200 * time.Millisecond}}
+	done := undo.Result{Plan: plan, Verdict: undo.OK, Outcome: &undo.Outcome{Written: 5, Took: 1200 * time.Millisecond}}
 	clitest.Screen(t, "undelete", func(s *render.Screen) { viewUndeletion(s, done) })
-	done.Verdict = undelete.Incomplete
-	done.Missing = []undelete.Left{{Object: undelete.Object{Object: inShop("persistentvolumeclaims", "data")}, Reason: reason.Of(reason.VolumeGone, "pv-1")}}
+	done.Verdict = undo.Incomplete
+	done.Missing = []undo.Left{{Object: undo.Object{Object: inShop("persistentvolumeclaims", "data")}, Reason: reason.Of(reason.VolumeGone, "pv-1")}}
 	clitest.Screen(t, "undelete-incomplete", func(s *render.Screen) { viewUndeletion(s, done) })
 }
 
 func TestWhatAControllerMadeBeforeItsCopyIsNoWarning(t *testing.T) {
-	web := undelete.NewTarget("/registry", "apps", inShop("deployments", "web"))
-	left := func(resource, name string, why reason.Code) undelete.Left {
-		return undelete.Left{Object: undelete.Object{Object: inShop(resource, name)}, Reason: reason.Of(why)}
+	web := undo.NewTarget("/registry", "apps", inShop("deployments", "web"))
+	left := func(resource, name string, why reason.Code) undo.Left {
+		return undo.Left{Object: undo.Object{Object: inShop(resource, name)}, Reason: reason.Of(why)}
 	}
-	done := undelete.Result{
-		Plan: &undelete.Plan{Target: web, ByAPIServer: true}, Verdict: undelete.OK,
-		Outcome: &undelete.Outcome{Written: 3, Took: time.Second, Conflict: []undelete.Left{
+	done := undo.Result{
+		Plan: &undo.Plan{Target: web, ByAPIServer: true}, Verdict: undo.OK,
+		Outcome: &undo.Outcome{Written: 3, Took: time.Second, Conflict: []undo.Left{
 			left("replicasets", "web-3", reason.ExistsAgain), left("jobs", "migrate", reason.JobFinished),
 			left("serviceaccounts", "default", reason.ExistsAgain),
 		}},

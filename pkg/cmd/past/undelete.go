@@ -13,7 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 const undeleteExample = `  # What was deleted in the last minutes? No backup is needed
@@ -52,7 +52,7 @@ type undeleteOptions struct {
 	objectOptions
 	choosing
 	labels   string
-	selector undelete.Selector
+	selector undo.Selector
 	force    bool
 	dryRun   bool
 	yes      bool

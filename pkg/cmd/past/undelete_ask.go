@@ -8,11 +8,11 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 // ask shows the plan, and asks for confirmation.
-func (o *undeleteOptions) ask(ctx context.Context, plan *undelete.Plan) error {
+func (o *undeleteOptions) ask(ctx context.Context, plan *undo.Plan) error {
 	if err := o.ShowPlan(func(s *render.Screen) { viewQuestion(s, plan) }); err != nil {
 		return err
 	}
@@ -24,8 +24,8 @@ func (o *undeleteOptions) ask(ctx context.Context, plan *undelete.Plan) error {
 }
 
 // include asks whether what was deleted just before the target comes back too.
-func (o *undeleteOptions) include(ctx context.Context, target undelete.Target, earlier []undelete.Object) (bool, error) {
-	text := "deleted just before " + target.Describe() + ": " + undelete.NameSome(earlier)
+func (o *undeleteOptions) include(ctx context.Context, target undo.Target, earlier []undo.Object) (bool, error) {
+	text := "deleted just before " + target.Describe() + ": " + undo.NameSome(earlier)
 	if err := o.aside(func(s *render.Screen) { s.Finding(render.Warn, "", text) }); err != nil {
 		return false, err
 	}
@@ -33,7 +33,7 @@ func (o *undeleteOptions) include(ctx context.Context, target undelete.Target, e
 }
 
 // agreeToRemove names what blocks a deletion, and asks whether to remove it.
-func (o *undeleteOptions) agreeToRemove(ctx context.Context, blockers []undelete.Blocker) bool {
+func (o *undeleteOptions) agreeToRemove(ctx context.Context, blockers []undo.Blocker) bool {
 	if o.aside(func(s *render.Screen) { viewBlockers(s, blockers) }) != nil { // the question needs its reasons on the screen
 		return false
 	}
@@ -49,7 +49,7 @@ func (o *undeleteOptions) agreeToRemove(ctx context.Context, blockers []undelete
 }
 
 // tryAgain names what the API server has refused, and asks whether to send it again.
-func (o *undeleteOptions) tryAgain(ctx context.Context, refused []undelete.Left) bool {
+func (o *undeleteOptions) tryAgain(ctx context.Context, refused []undo.Left) bool {
 	err := o.aside(func(s *render.Screen) {
 		var texts []string
 		for _, left := range refused {
@@ -71,7 +71,7 @@ func (o *undeleteOptions) announceCheck() {
 	o.Stepf("written; checking%s that they stay; Ctrl-C ends only this check", long)
 }
 
-func viewBlockers(s *render.Screen, blockers []undelete.Blocker) {
+func viewBlockers(s *render.Screen, blockers []undo.Blocker) {
 	const some = 10
 	s.Finding(render.Warn, "stuck", "the deletion makes no progress, and may never end by itself. It waits for:")
 	for _, b := range blockers[:min(len(blockers), some)] {

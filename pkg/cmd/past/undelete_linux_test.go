@@ -13,7 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
 func TestUndeleteWrapsItsNotes(t *testing.T) {
@@ -21,7 +21,7 @@ func TestUndeleteWrapsItsNotes(t *testing.T) {
 	s, _, _ := clitest.NewSession(map[string]string{"COLUMNS": "60", "NO_COLOR": "1"})
 	s.Out, s.ErrOut = inner, inner
 	o := &undeleteOptions{objectOptions: newObjectOptions(s), yes: true}
-	if err := o.ask(t.Context(), &undelete.Plan{Cautions: undelete.Cautions{PastAdmission: true, ForgottenFrom: time.Now()}}); err != nil {
+	if err := o.ask(t.Context(), &undo.Plan{Cautions: undo.Cautions{PastAdmission: true, ForgottenFrom: time.Now()}}); err != nil {
 		t.Fatal(err)
 	}
 	s.Noticef("end")
@@ -44,7 +44,7 @@ func TestNoBeforeAWait(t *testing.T) {
 	s.put("persistentvolumeclaims/shop/data")
 	s.put(diskPath, `/"spec": {"persistentVolumeReclaimPolicy": "Delete", "claimRef": {"namespace": "shop", "name": "data"}}`)
 	s.mark("namespaces/shop")
-	options := s.one(undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
+	options := s.one(undo.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
 	s.useAPIServer(&options)
 	options.User.Step = func(text string) { t.Errorf("the plan is %s", text) }
 	inner, outer := clitest.OpenTerminal(t)

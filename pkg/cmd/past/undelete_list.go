@@ -12,10 +12,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
-func viewDeletions(s *render.Screen, list *undelete.Deletions, flags command.Flags) {
+func viewDeletions(s *render.Screen, list *undo.Deletions, flags command.Flags) {
 	s.Header()
 	if len(list.Accidents) > 0 {
 		s.Gap()
@@ -51,7 +51,7 @@ func viewDeletions(s *render.Screen, list *undelete.Deletions, flags command.Fla
 		s.Result(render.Warn, "not known", "no deletion was found, but "+limitsOf(s, list))
 	case len(list.Unread) > 0:
 		since, _ := periodOf(s, list)
-		s.Result(render.Warn, "not known", "no deletion was found since "+since+", but these can't be listed: "+undelete.SomeTypes(list.Unread))
+		s.Result(render.Warn, "not known", "no deletion was found since "+since+", but these can't be listed: "+undo.SomeTypes(list.Unread))
 	case list.FromBackup:
 		since, until := periodOf(s, list)
 		s.Result(render.Good, "ok", fmt.Sprintf("nothing is missing that the backup has from %s to %s", since, until))
@@ -65,7 +65,7 @@ func viewDeletions(s *render.Screen, list *undelete.Deletions, flags command.Fla
 }
 
 // viewBesideAccidents shows what no accident has, and what was not looked at.
-func viewBesideAccidents(s *render.Screen, list *undelete.Deletions) {
+func viewBesideAccidents(s *render.Screen, list *undo.Deletions) {
 	if list.Partial && len(list.Accidents) > 0 {
 		s.Finding(render.Warn, "", limitsOf(s, list))
 	}
@@ -92,7 +92,7 @@ func viewBesideAccidents(s *render.Screen, list *undelete.Deletions) {
 }
 
 // viewReplaced shows the deleted objects whose names others have now.
-func viewReplaced(s *render.Screen, list *undelete.Deletions) {
+func viewReplaced(s *render.Screen, list *undo.Deletions) {
 	var texts []string
 	changed := map[registry.Object]bool{}
 	for _, r := range slices.Backward(list.Changed) {
@@ -107,12 +107,12 @@ func viewReplaced(s *render.Screen, list *undelete.Deletions) {
 }
 
 // periodOf returns the ends of the changes that were read, for a sentence.
-func periodOf(s *render.Screen, list *undelete.Deletions) (since, until string) {
+func periodOf(s *render.Screen, list *undo.Deletions) (since, until string) {
 	return momentText(s, list.Begin, list.From), momentText(s, list.End, list.To)
 }
 
 // limitsOf says what a partial list has read.
-func limitsOf(s *render.Screen, list *undelete.Deletions) string {
+func limitsOf(s *render.Screen, list *undo.Deletions) string {
 	since, until := periodOf(s, list)
 	if list.Gap {
 		return fmt.Sprintf("the changes from %s to %s have a gap", since, until)
@@ -121,7 +121,7 @@ func limitsOf(s *render.Screen, list *undelete.Deletions) string {
 }
 
 // viewAccidents shows the values for --since and --until if periods is set, and with -o wide.
-func viewAccidents(s *render.Screen, list *undelete.Deletions, periods bool) {
+func viewAccidents(s *render.Screen, list *undo.Deletions, periods bool) {
 	table := render.Table{Limit: limitOn(s, 6), Columns: []render.Column{
 		{Title: "DELETED"}, {Title: "SINCE", Right: true, Wide: !periods}, {Title: "UNTIL", Right: true, Wide: !periods},
 		{Title: "OBJECTS", Right: true}, {Title: "WHAT", Below: true},

@@ -9,7 +9,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/manifest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
@@ -18,10 +18,10 @@ import (
 func (o *undeleteOptions) readManifests(ctx context.Context, namespace string) ([]history.Name, error) {
 	reader := manifest.Reader{Namespace: namespace, Recursive: o.recursive, In: o.In}
 	names, err := reader.Read(ctx, o.manifests)
-	for _, skipped := range reader.Skipped[:min(len(reader.Skipped), undelete.FewNames)] {
+	for _, skipped := range reader.Skipped[:min(len(reader.Skipped), undo.FewNames)] {
 		o.Warn(warning.Shortfall("left out: %s", skipped.Error()))
 	}
-	if more := len(reader.Skipped) - undelete.FewNames; more > 0 {
+	if more := len(reader.Skipped) - undo.FewNames; more > 0 {
 		o.Warn(warning.Shortfall("left out for such reasons: %s", etcd.Count(more, "more file")))
 	}
 	for _, skipped := range reader.Skipped {

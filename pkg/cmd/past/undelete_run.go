@@ -9,10 +9,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
-func (o *undeleteOptions) run(ctx context.Context, cluster *connect.Cluster, target undelete.Target) (err error) {
+func (o *undeleteOptions) run(ctx context.Context, cluster *connect.Cluster, target undo.Target) (err error) {
 	options, err := o.options(ctx, cluster, target)
 	if err != nil {
 		return err
@@ -20,7 +20,7 @@ func (o *undeleteOptions) run(ctx context.Context, cluster *connect.Cluster, tar
 	if o.lists {
 		return o.list(ctx, options)
 	}
-	plan, err := undelete.Prepare(ctx, options)
+	plan, err := undo.Prepare(ctx, options)
 	if err != nil {
 		return explainOrder(err)
 	}
@@ -29,10 +29,10 @@ func (o *undeleteOptions) run(ctx context.Context, cluster *connect.Cluster, tar
 }
 
 // options returns what the command line asks for.
-func (o *undeleteOptions) options(ctx context.Context, cluster *connect.Cluster, target undelete.Target) (undelete.Options, error) {
+func (o *undeleteOptions) options(ctx context.Context, cluster *connect.Cluster, target undo.Target) (undo.Options, error) {
 	env, err := o.env(ctx, cluster)
 	if err != nil {
-		return undelete.Options{}, err
+		return undo.Options{}, err
 	}
 	env.User.AgreeToRemove, env.User.Checking = o.agreeToRemove, o.announceCheck
 	if !o.yes && !o.dryRun && o.AtTerminal() { // --yes doesn't answer that, because the deletion may have been on purpose
@@ -40,13 +40,13 @@ func (o *undeleteOptions) options(ctx context.Context, cluster *connect.Cluster,
 	}
 	target.Selector = o.selector
 	names, err := o.resolveNames(ctx, target.Prefix(), o.names)
-	selection := undelete.Selection{
+	selection := undo.Selection{
 		Target: target, Several: o.several, Names: names, Manifests: o.manifests, UnreadFiles: o.unreadFiles, Namespace: o.namespace, All: o.all,
-		At:    undelete.When{Moment: o.moment, Typed: o.at},
-		Since: undelete.When{Moment: o.first, Typed: o.since},
-		Until: undelete.When{Moment: o.last, Typed: o.until},
+		At:    undo.When{Moment: o.moment, Typed: o.at},
+		Since: undo.When{Moment: o.first, Typed: o.since},
+		Until: undo.When{Moment: o.last, Typed: o.until},
 	}
-	return undelete.Options{Env: env, Selection: selection, ThroughAPI: o.throughAPI, OtherCluster: o.force, DryRun: o.dryRun, Check: o.wait, Early: o.early}, err
+	return undo.Options{Env: env, Selection: selection, ThroughAPI: o.throughAPI, OtherCluster: o.force, DryRun: o.dryRun, Check: o.wait, Early: o.early}, err
 }
 
 // explainOrder turns a period that ends before it begins into a usage error.
@@ -58,8 +58,8 @@ func explainOrder(err error) error {
 }
 
 // list shows what was deleted. At a terminal, it offers to bring back the newest accident.
-func (o *undeleteOptions) list(ctx context.Context, options undelete.Options) (err error) {
-	list, unread := undelete.List(ctx, options)
+func (o *undeleteOptions) list(ctx context.Context, options undo.Options) (err error) {
+	list, unread := undo.List(ctx, options)
 	if list == nil {
 		return explainOrder(unread)
 	}
@@ -76,7 +76,7 @@ func (o *undeleteOptions) list(ctx context.Context, options undelete.Options) (e
 }
 
 // showList reports whether the user wants the plan for the newest accident.
-func (o *undeleteOptions) showList(ctx context.Context, list *undelete.Deletions) (bool, error) {
+func (o *undeleteOptions) showList(ctx context.Context, list *undo.Deletions) (bool, error) {
 	err := o.Print(render.Object{Kind: "Deletions", Value: *list}, func(s *render.Screen) { viewDeletions(s, list, o.HintFlags) })
 	if err != nil || o.Format.Structured() {
 		return false, err
@@ -88,13 +88,13 @@ func (o *undeleteOptions) showList(ctx context.Context, list *undelete.Deletions
 }
 
 // carryOut shows a plan, asks, runs it, and shows the result.
-func (o *undeleteOptions) carryOut(ctx context.Context, plan *undelete.Plan) error {
+func (o *undeleteOptions) carryOut(ctx context.Context, plan *undo.Plan) error {
 	if plan.Acts() && !o.dryRun {
 		if err := o.ask(ctx, plan); err != nil {
 			return err
 		}
 	}
-	result, err := undelete.Run(ctx, plan)
+	result, err := undo.Run(ctx, plan)
 	if result == nil {
 		return err
 	}

@@ -23,8 +23,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete/undeletetest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/undotest"
 	"github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 
@@ -33,7 +33,7 @@ func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 	t.Parallel()
 	member := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)
 	live := past.Live{Client: member}
-	target := undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
+	target := undo.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"})
 	etcdtest.Put(t, member.Raw(), target.Key(), string(registrytest.Stored(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", UID: "shop"}})))
 	const list = `{"apiVersion":"meta.k8s.io/v1","kind":"PartialObjectMetadataList","items":[%s]}`
 	for _, test := range []struct {
@@ -55,14 +55,14 @@ func TestUndeleteChecksThatObjectsStay(t *testing.T) {
 		client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) { return true, &corev1.ConfigMap{}, nil })
 		s.Format.Wide = true
 		o := &undeleteOptions{objectOptions: newObjectOptions(s), wait: time.Millisecond, yes: true}
-		options := undeletetest.Options(live, undelete.Selection{Target: target})
-		options.Access, options.Check = undelete.ByAPIServer, o.wait
+		options := undotest.Options(live, undo.Selection{Target: target})
+		options.Access, options.Check = undo.ByAPIServer, o.wait
 		options.Clients.API, options.Clients.Metadata = o.api, o.metadataAPI
 		options.Clients.Core = func() (coreclient.CoreV1Interface, error) { return client.CoreV1(), nil }
 		options.User.Checking, options.User.Notice = o.announceCheck, func(text command.Text) { s.Noticef("%s", text) }
 		options.User.Warn = s.Warn
 		options.User.Detail = func(text string) { s.Detailf("%s", text) }
-		plan, err := undelete.Prepare(t.Context(), options)
+		plan, err := undo.Prepare(t.Context(), options)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -80,7 +80,7 @@ func TestUndeleteNamesOtherEtcds(t *testing.T) {
 	s := newStage(t)
 	s.put("namespaces/shop")
 	s.remove("namespaces/shop")
-	options := s.one(undelete.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
+	options := s.one(undo.NewTarget("/registry", "", registry.Object{Resource: "namespaces", Name: "shop"}))
 	options.OtherEtcds = inOtherEtcds(&connect.Cluster{Cluster: discover.Cluster{Name: "main"}, Kubernetes: k})
 	session, out, _ := clitest.NewSession(nil)
 	o := &undeleteOptions{objectOptions: newObjectOptions(session), yes: true}

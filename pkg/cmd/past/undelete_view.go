@@ -10,18 +10,18 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undelete"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
-func (o *undeleteOptions) print(done undelete.Result) error {
-	if done.Verdict == undelete.OK && len(o.Shortfalls()) > 0 {
-		done.Verdict = undelete.Incomplete
+func (o *undeleteOptions) print(done undo.Result) error {
+	if done.Verdict == undo.OK && len(o.Shortfalls()) > 0 {
+		done.Verdict = undo.Incomplete
 	}
 	return o.Print(render.Object{Kind: "Undeletion", Name: done.Plan.Target.Name, Value: done}, func(s *render.Screen) { viewUndeletion(s, done) })
 }
 
 // viewUndeletion shows the result of a write, or else the plan and why nothing was written.
-func viewUndeletion(s *render.Screen, done undelete.Result) {
+func viewUndeletion(s *render.Screen, done undo.Result) {
 	if done.Outcome != nil {
 		viewUndeleted(s, done)
 		return
@@ -31,25 +31,25 @@ func viewUndeletion(s *render.Screen, done undelete.Result) {
 	case done.Plan.Acts():
 		viewCautions(s, done.Plan, "")
 		cli.NothingChanged(s)
-	case len(done.Plan.StillDeleted(undelete.Outcome{}))+len(done.UnreadFiles) > 0:
-		s.Result(render.Bad, string(undelete.Incomplete), "this command can't bring back what is missing")
+	case len(done.Plan.StillDeleted(undo.Outcome{}))+len(done.UnreadFiles) > 0:
+		s.Result(render.Bad, string(undo.Incomplete), "this command can't bring back what is missing")
 	default:
 		s.Result(render.Good, "nothing to do", "there is nothing to bring back")
 	}
 }
 
 // viewQuestion shows what the user agrees to.
-func viewQuestion(s *render.Screen, plan *undelete.Plan) {
+func viewQuestion(s *render.Screen, plan *undo.Plan) {
 	viewUndeletePlan(s, plan)
 	viewCautions(s, plan, ". This command keeps them in memory until it ends")
 }
 
 // viewCautions shows what the user should know before a plan runs. meanwhile follows the time at which etcd may forget.
-func viewCautions(s *render.Screen, plan *undelete.Plan, meanwhile string) {
+func viewCautions(s *render.Screen, plan *undo.Plan, meanwhile string) {
 	c := plan.Cautions
 	if c.RestartCollector {
 		s.Warning(fmt.Sprintf("restart the leading kube-controller-manager first, or its garbage collector deletes %s again; %s",
-			s.Count(int64(plan.Checked), "object"), undelete.HowToRestartCollector))
+			s.Count(int64(plan.Checked), "object"), undo.HowToRestartCollector))
 	}
 	if len(c.OtherEtcds) > 0 {
 		s.Finding(render.Warn, "", strings.Join(c.OtherEtcds, ", ")+" are in another etcd, and don't come back with this command")
@@ -68,9 +68,9 @@ func viewCautions(s *render.Screen, plan *undelete.Plan, meanwhile string) {
 }
 
 // viewTerminating shows the deletions that have to end first. What is urgent comes last.
-func viewTerminating(s *render.Screen, c undelete.Cautions) {
+func viewTerminating(s *render.Screen, c undo.Cautions) {
 	if len(c.Terminating) > 0 {
-		s.Finding(render.Warn, "", "still being deleted: "+undelete.NameSome(c.Terminating)+"; the command waits for that, and offers to end it if it is blocked")
+		s.Finding(render.Warn, "", "still being deleted: "+undo.NameSome(c.Terminating)+"; the command waits for that, and offers to end it if it is blocked")
 	}
 	disks := "the disks of " + s.Count(int64(len(c.Endangered)), "volume")
 	switch {
@@ -82,7 +82,7 @@ func viewTerminating(s *render.Screen, c undelete.Cautions) {
 	}
 }
 
-func viewUndeleted(s *render.Screen, done undelete.Result) {
+func viewUndeleted(s *render.Screen, done undo.Result) {
 	named := map[registry.Object]bool{}
 	var alone, missing []string
 	for _, left := range done.Outcome.Conflict {
@@ -108,23 +108,23 @@ func viewUndeleted(s *render.Screen, done undelete.Result) {
 		s.Finding(render.Bad, "", "the objects of "+s.Count(int64(n), "file")+" that can't be read may be missing")
 	}
 	if unread := done.Plan.Unread; len(unread) > 0 {
-		s.Finding(render.Warn, "", "not known, because they can't be listed: "+undelete.SomeTypes(unread))
+		s.Finding(render.Warn, "", "not known, because they can't be listed: "+undo.SomeTypes(unread))
 	}
 	is := "is"
 	if done.Plan.Target.Name == "" {
 		is = "are"
 	}
 	back := "brought back"
-	if done.Verdict == undelete.OK && len(done.Plan.Unread) == 0 {
+	if done.Verdict == undo.OK && len(done.Plan.Unread) == 0 {
 		back = done.Plan.Target.Describe() + " " + is + " back"
 	}
-	tones := map[undelete.Verdict]render.Tone{undelete.OK: render.Good, undelete.Incomplete: render.Bad, undelete.NotChecked: render.Warn}
+	tones := map[undo.Verdict]render.Tone{undo.OK: render.Good, undo.Incomplete: render.Bad, undo.NotChecked: render.Warn}
 	s.Result(tones[done.Verdict], string(done.Verdict),
 		fmt.Sprintf("%s: %s in %s", back, s.Count(int64(done.Outcome.Written), "object"), render.Duration(done.Outcome.Took)))
 }
 
 // stateOf says which state of its target a plan brings back.
-func stateOf(s *render.Screen, plan *undelete.Plan) string {
+func stateOf(s *render.Screen, plan *undo.Plan) string {
 	switch {
 	case len(plan.Objects) == 1 && plan.Objects[0].Held != "" && plan.Target.Name != "":
 		return "stuck in Terminating"
@@ -139,7 +139,7 @@ func stateOf(s *render.Screen, plan *undelete.Plan) string {
 }
 
 // viewUndeletePlan shows what comes back, what Kubernetes creates by itself, and what stays deleted.
-func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
+func viewUndeletePlan(s *render.Screen, plan *undo.Plan) {
 	s.Header(plan.Target.Describe(), stateOf(s, plan))
 	s.Gap()
 	if all := plan.Cautions.Accidents; all != nil {
@@ -157,8 +157,8 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 	}
 	for _, note := range plan.Notes {
 		names := nameAll(note.Objects)
-		if !s.Wide && len(note.Objects) > undelete.FewNames {
-			names = fmt.Sprintf("%s (-o wide names all %d)", undelete.NameSome(note.Objects), len(note.Objects))
+		if !s.Wide && len(note.Objects) > undo.FewNames {
+			names = fmt.Sprintf("%s (-o wide names all %d)", undo.NameSome(note.Objects), len(note.Objects))
 		}
 		notes = append(notes, strings.TrimPrefix(names+": "+note.Text, ": "))
 	}
@@ -169,17 +169,17 @@ func viewUndeletePlan(s *render.Screen, plan *undelete.Plan) {
 }
 
 // viewReturning shows what exists again after a plan has run. No risk is left out.
-func viewReturning(s *render.Screen, plan *undelete.Plan) {
+func viewReturning(s *render.Screen, plan *undo.Plan) {
 	if len(plan.Objects) > 0 {
 		s.Fact("comes back", countKinds(plan.Objects))
 	}
-	chosen := slices.DeleteFunc(slices.Clone(plan.Objects), func(o undelete.Object) bool { return !plan.Target.Is(o.Object) })
+	chosen := slices.DeleteFunc(slices.Clone(plan.Objects), func(o undo.Object) bool { return !plan.Target.Is(o.Object) })
 	if s.Wide {
 		for _, o := range plan.Objects {
 			s.Fact("", o.String())
 		}
 	} else if plan.Target.Resource == "" && len(chosen) > 0 {
-		s.Fact("among them", undelete.NameSome(chosen)+"; -o wide names all")
+		s.Fact("among them", undo.NameSome(chosen)+"; -o wide names all")
 	}
 	if plan.Checked > 0 {
 		s.Fact("waits first", "15 seconds, or Kubernetes' garbage collector would delete "+s.Count(int64(plan.Checked), "object")+" again")
@@ -196,7 +196,7 @@ func viewReturning(s *render.Screen, plan *undelete.Plan) {
 	viewFacts(s, "is kept", firstOf(s, kept))
 	viewFacts(s, "check", risks)
 	if len(plan.Rebuilt) > 0 {
-		s.Fact("recreated", countKinds(undelete.ObjectsOf(plan.Rebuilt))+": Kubernetes does that by itself")
+		s.Fact("recreated", countKinds(undo.ObjectsOf(plan.Rebuilt))+": Kubernetes does that by itself")
 	}
 }
 
@@ -206,7 +206,7 @@ func viewFacts(s *render.Screen, name string, texts []string) {
 	}
 }
 
-func nameAll(objects []undelete.Object) string {
+func nameAll(objects []undo.Object) string {
 	var names []string
 	for _, o := range objects {
 		names = append(names, o.String())
@@ -215,12 +215,12 @@ func nameAll(objects []undelete.Object) string {
 }
 
 // details returns the end of the reason for an object that another one has replaced. It names no values.
-func details(left undelete.Left) (text string) {
+func details(left undo.Left) (text string) {
 	if len(left.Differs) == 0 {
 		return ""
 	}
-	text = ": " + strings.Join(left.Differs[:min(len(left.Differs), undelete.FewNames)], ", ")
-	if more := len(left.Differs) - undelete.FewNames; more > 0 {
+	text = ": " + strings.Join(left.Differs[:min(len(left.Differs), undo.FewNames)], ", ")
+	if more := len(left.Differs) - undo.FewNames; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	if left.Volume != "" {
@@ -230,7 +230,7 @@ func details(left undelete.Left) (text string) {
 }
 
 // countKinds returns for example "2 deployments, 1 namespace", the most frequent kind first.
-func countKinds(objects []undelete.Object) string {
+func countKinds(objects []undo.Object) string {
 	counts, singular := map[string]int{}, map[string]string{}
 	for _, o := range objects {
 		counts[o.Resource]++

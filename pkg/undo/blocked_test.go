@@ -1,0 +1,170 @@
+package undo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes/fake"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+)
+
+var widgets = NewTarget("/registry", "apiextensions.k8s.io", registry.Object{Resource: "customresourcedefinitions", Name: "widgets.example.com"})
+
+const (
+	widgetsPath = "apiextensions.k8s.io/customresourcedefinitions/widgets.example.com"
+	deleting    = `,"deletionTimestamp":"2026-07-25T12:00:00Z"`
+)
+
+// deletingWidgets begins the deletion of a definition. Its object has a finalizer, and owns a claim.
+func (c *cluster) deletingWidgets() {
+	c.Helper()
+	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
+	c.put("persistentvolumeclaims/shop/data", &corev1.PersistentVolumeClaim{
+		ObjectMeta: metaOf("shop", "data", metav1.OwnerReference{APIVersion: "example.com/v1", UID: "one"}),
+	})
+	c.put("configmaps/shop/other", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "other")})
+	const (
+		definition = `{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition","metadata":{"name":"widgets.example.com","uid":"crd"%s},"status":{"storedVersions":["v1"]}}`
+		widget     = `{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"one","namespace":"shop","uid":"one","finalizers":["example.com/cleanup"]%s}}`
+	)
+	for _, state := range []string{"", deleting} {
+		c.putValue(widgetsPath, fmt.Sprintf(definition, state))
+		c.putValue("example.com/widgets/shop/one", fmt.Sprintf(widget, state))
+	}
+}
+
+func TestPlanAheadOfADeletion(t *testing.T) {
+	c := newCluster(t)
+	c.deletingWidgets()
+	if plan := c.hold(widgets).shown; !slices.Equal(names(plan.Objects), []string{"widgets.example.com", "one", "data"}) {
+		t.Errorf("%+v", plan)
+	}
+}
+
+// Nothing is removed while that would destroy a disk. Afterwards, what the object owned comes back too.
+func TestFinalizerWithoutItsOperator(t *testing.T) {
+	c := newCluster(t)
+	volume := &corev1.PersistentVolume{ObjectMeta: metaOf("", "disk"), Spec: corev1.PersistentVolumeSpec{
+		PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimDelete, ClaimRef: &corev1.ObjectReference{Namespace: "shop", Name: "data"},
+	}}
+	c.put("persistentvolumes/disk", volume)
+	c.deletingWidgets()
+	live := past.Live{Client: c.client}
+	var steps []string
+	waited := c.hold(widgets)
+	err := waited.wait(c.Context(), waitOptions{
+		Remove:      live.Remove,
+		Unprotected: func(volumes []string) { steps = append(steps, volumes...) },
+		Blocked: func(blockers []Blocker) bool {
+			steps = append(steps, fmt.Sprint(len(blockers), blockers[0].Finalizers))
+			return true
+		},
+		Say: func(text string) {
+			_, exists := c.now()["example.com/widgets/shop/one"]
+			switch {
+			case strings.Contains(text, "would destroy"):
+				steps, volume.Spec.PersistentVolumeReclaimPolicy = append(steps, "retained"), corev1.PersistentVolumeReclaimRetain
+				c.put("persistentvolumes/disk", volume)
+			case !exists: // as Kubernetes' controllers do
+				c.delete("persistentvolumeclaims/shop/data", widgetsPath)
+			}
+		},
+	})
+	if err != nil || !slices.Equal(steps, []string{"disk", "retained", "1 [example.com/cleanup]"}) {
+		t.Fatalf("%q, %v", steps, err)
+	}
+	plan, err := c.planAfter(waited)
+	if err != nil || !slices.Equal(names(plan.Objects), []string{"widgets.example.com", "one", "data"}) {
+		t.Errorf("%+v, %v", plan, err)
+	}
+}
+
+func TestForegroundDeletionThatWaitsForAnObjectElsewhere(t *testing.T) {
+	c := newCluster(t)
+	const role = `{"apiVersion":"rbac.authorization.k8s.io/v1","kind":"ClusterRole","metadata":{"name":"a","uid":"a",` +
+		`"ownerReferences":[{"uid":"namespaces/shop"}],"finalizers":["example.com/cleanup"]%s}}`
+	namespace := &corev1.Namespace{ObjectMeta: metaOf("", "shop")}
+	c.put("namespaces/shop", namespace)
+	c.putValue("clusterroles/a", fmt.Sprintf(role, ""))
+	namespace.DeletionTimestamp, namespace.Finalizers = new(metav1.Now()), []string{metav1.FinalizerDeleteDependents}
+	c.put("namespaces/shop", namespace)
+	c.putValue("clusterroles/a", fmt.Sprintf(role, deleting))
+	said := ""
+	err := c.hold(shop).wait(c.Context(), waitOptions{Say: func(text string) {
+		if strings.HasPrefix(text, "still waiting") {
+			said = text
+			c.delete("namespaces/shop")
+		}
+	}})
+	if err != nil || !strings.Contains(said, "kubectl patch clusterroles/a") {
+		t.Errorf("%q, %v", said, err)
+	}
+}
+
+func TestAPIServiceThatDoesNotAnswer(t *testing.T) {
+	c := newCluster(t)
+	const service = `{"apiVersion":"apiregistration.k8s.io/v1","kind":"APIService","metadata":{"name":%q,"uid":%[1]q},"status":{"conditions":[{"type":"Available","status":%q}]}}`
+	c.putValue("apiregistration.k8s.io/apiservices/dead", fmt.Sprintf(service, "dead", "False"))
+	c.putValue("apiregistration.k8s.io/apiservices/alive", fmt.Sprintf(service, "alive", "True"))
+	namespace := &corev1.Namespace{ObjectMeta: metaOf("", "shop")}
+	c.put("namespaces/shop", namespace)
+	namespace.DeletionTimestamp = new(metav1.Now())
+	namespace.Status.Conditions = []corev1.NamespaceCondition{{Type: corev1.NamespaceDeletionDiscoveryFailure, Status: corev1.ConditionTrue, Message: "Discovery failed"}}
+	c.put("namespaces/shop", namespace)
+	live, said := past.Live{Client: c.client}, ""
+	waited := c.hold(shop)
+	err := waited.wait(c.Context(), waitOptions{
+		Remove: live.Remove, Say: func(text string) { said += text },
+		Blocked: func([]Blocker) bool {
+			c.delete("namespaces/shop")
+			return true
+		},
+	})
+	if err != nil || !strings.Contains(said, "kubectl delete apiservice/dead") {
+		t.Fatalf("%s, %v", said, err)
+	}
+	plan, err := c.planAfter(waited)
+	if err != nil || !slices.Equal(names(plan.Objects), []string{"shop", "dead"}) {
+		t.Errorf("%+v, %v", plan, err)
+	}
+}
+
+// A volume is still bound while its claim waits for a Pod, and for a moment afterwards.
+func TestVolumeStaysProtectedUntilItsClaimIsBack(t *testing.T) {
+	c := newCluster(t)
+	c.deletingWidgets()
+	volumes := fake.NewClientset(&corev1.PersistentVolume{
+		ObjectMeta: metaOf("", "disk"), Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound},
+		Spec: corev1.PersistentVolumeSpec{PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimDelete, ClaimRef: &corev1.ObjectReference{Namespace: "shop", Name: "data"}},
+	}).CoreV1().PersistentVolumes()
+	waiting, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	wait := waitOptions{Volumes: volumes, Say: func(string) { giveUp() }, Step: func(string) { giveUp() }}
+	waited := c.hold(widgets)
+	err := waited.wait(waiting, wait)
+	if !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	wantRetained := func(state string, want ...string) {
+		t.Helper()
+		if err := waited.Release(t.Context()); err != nil || !slices.Equal(waited.Retained(), want) {
+			t.Fatalf("the claim is %s, and %q are retained: %v", state, waited.Retained(), err)
+		}
+	}
+	const claim = "persistentvolumeclaims/shop/data"
+	whole := c.stored[claim]
+	c.put(claim, &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: new(metav1.Now())}})
+	wantRetained("being deleted", "disk")
+	c.delete(claim)
+	wantRetained("gone", "disk")
+	c.putValue(claim, whole)
+	wantRetained("back")
+}

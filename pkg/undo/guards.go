@@ -1,0 +1,74 @@
+package undo
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+// startLimit is how long the Pods behind a webhook or an APIService get to become ready.
+const startLimit = 30 * time.Second
+
+// guards reports whether an object makes the API server refuse requests while something else is missing. These objects
+// are written last: a webhook may refuse the very Pods that would serve it.
+func (o *Object) guards() bool {
+	return o.Resource == apiServices || o.Group == "" && slices.Contains([]string{
+		"validatingwebhookconfigurations", "mutatingwebhookconfigurations", "validatingadmissionpolicies",
+		"validatingadmissionpolicybindings", "mutatingadmissionpolicies", "mutatingadmissionpolicybindings",
+	}, o.Resource)
+}
+
+// awaitServers waits for at most startLimit until those Services of guards that have come back have a ready endpoint.
+func (p *Plan) awaitServers(ctx context.Context, live past.Source, guards []Object) {
+	limited, cancel := context.WithTimeout(ctx, startLimit)
+	defer cancel()
+	for _, guard := range guards {
+		object, err := registry.Decode(guard.stored.Value)
+		if err != nil {
+			continue
+		}
+		for _, service := range servers(object) {
+			back := slices.ContainsFunc(p.Objects, func(o Object) bool { return o.Object == service })
+			if !back || p.isServed(ctx, live, service) {
+				continue
+			}
+			if limited.Err() == nil {
+				p.announce("waiting up to 30 seconds for a Pod of Service " + service.Namespace + "/" + service.Name + ", before " + guard.String() + " comes back")
+			}
+			for deadline.Sleep(limited, time.Second) == nil && !p.isServed(limited, live, service) {
+				continue
+			}
+			if p.say != nil && limited.Err() != nil && ctx.Err() == nil {
+				p.say(warning.AdvisoryLine(warning.Cost, "Service %s/%s has no ready Pod, and %s comes back anyway; until it has one, %s",
+					service.Namespace, service.Name, guard.String(), consequences[guard.Resource]))
+			}
+		}
+	}
+}
+
+// isServed reports whether a Service is known to have a ready endpoint.
+func (p *Plan) isServed(ctx context.Context, live past.Source, service registry.Object) bool {
+	directory := p.Target.prefix + "endpointslices/" + service.Namespace
+	for kv, err := range live.Range(ctx, past.Span{From: directory + "/", End: directory + "0"}, 0) {
+		if err != nil {
+			return false
+		}
+		var slice discoveryv1.EndpointSlice
+		object, err := registry.Decode(kv.Value)
+		if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &slice) != nil || slice.Labels[discoveryv1.LabelServiceName] != service.Name {
+			continue
+		}
+		if slices.ContainsFunc(slice.Endpoints, func(e discoveryv1.Endpoint) bool { return e.Conditions.Ready == nil || *e.Conditions.Ready }) {
+			return true
+		}
+	}
+	return false
+}

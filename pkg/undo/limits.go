@@ -1,0 +1,39 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"time"
+)
+
+// This part of the package has the times for which undelete waits for Kubernetes. A context carries them, so that a test of a
+// whole command can shorten them.
+
+// Limits are these times. Zero means the usual one.
+type Limits struct {
+	// Settle is how long controllers may keep deleting objects after the namespace itself is gone.
+	Settle time.Duration
+	// Stuck is how long a deletion may wait for the same blockers before it is taken for one that never ends.
+	Stuck time.Duration
+	// Grace is how long other objects than namespaces and definitions are waited for. A claim waits for its Pods, which
+	// get 30 seconds by default, and for ever if they are not deleted too.
+	Grace time.Duration
+	// Noticed is the longest that an API server takes to start serving a new definition. Kubernetes assumes the same where
+	// it has several API servers (apiextensions-apiserver's pkg/apiserver/customresource_handler.go).
+	Noticed time.Duration
+	// Reacted is how long controllers get to undo a revert, before the object is read again.
+	Reacted time.Duration
+}
+
+type key struct{}
+
+// WithLimits returns a context that carries l.
+func WithLimits(ctx context.Context, l Limits) context.Context {
+	return context.WithValue(ctx, key{}, l)
+}
+
+// limitsOf returns the limits that apply in a context.
+func limitsOf(ctx context.Context) Limits {
+	l, _ := ctx.Value(key{}).(Limits)
+	return Limits{Settle: cmp.Or(l.Settle, 10*time.Second), Stuck: cmp.Or(l.Stuck, 20*time.Second), Grace: cmp.Or(l.Grace, time.Minute), Noticed: cmp.Or(l.Noticed, 5*time.Second), Reacted: cmp.Or(l.Reacted, 3*time.Second)}
+}

@@ -1,0 +1,298 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+// Cautions are what the user should know before a plan runs.
+type Cautions struct {
+	// Accidents is set if the period has several separate ones.
+	Accidents *Deletions
+	// RestartCollector means that no API server is used, so the garbage collector deletes the plan's Checked objects again,
+	// unless it is restarted first.
+	RestartCollector bool
+	OtherEtcds       []string // the types that don't come back, because they are in another etcd
+	PastAdmission    bool     // objects are written directly to etcd
+	// ForgottenFrom is the time from which etcd may forget the objects. It is zero if that is unknown, or a backup has them.
+	ForgottenFrom time.Time
+	// Terminating are the objects whose deletion has to end first. It destroys the disks of the Endangered volumes, unless
+	// their reclaim policy is changed in time. Protects means that [Run] tries that before anything else.
+	Terminating []Object
+	Endangered  []string
+	Protects    bool
+}
+
+// undeleter is one undelete, from its first read to its last check.
+type undeleter struct {
+	Options
+	marks *markSource                // Etcd reads through it
+	core  coreclient.CoreV1Interface // nil without an API server
+	mode  writeMode
+
+	lists  bool // it began with List
+	filter history.Filter
+
+	then      past.Source  // has the past
+	closeThen func() error // nil until it is opened
+	running   bool         // then is the running etcd
+	fellBack  bool         // then is a backup that the user has not named
+	backupEnd int64        // the last revision of then, if that is a backup
+	revision  int64        // the one whose state comes back; 0 if each object has its own
+	deletedAt *time.Time   // of the one named object, if its value shows that
+	kept      time.Time    // see source.State
+	deletions *history.Log
+	choice    *history.Choice
+
+	held    *heldDeletion // set if objects are still being deleted
+	waited  bool          // the wait for them has begun
+	removed []Object      // from etcd, to end that deletion
+
+	omitted     []history.Omission // they belong to the target, and the plan lacks them
+	before      int64              // a revision before the deletions of the plan; 0 until there is one
+	forgettable bool               // some of the plan's objects are only in the history
+	written     bool
+	incomplete  bool // not all objects are back
+	unchecked   bool // the user has ended the check
+}
+
+func newUndeleter(o Options) *undeleter {
+	u := &undeleter{Options: o}
+	u.Target.Cancels, u.Spec.WritesBack = u.cancels(), true
+	u.filter = o.filter()
+	u.begin(o.Target.prefix)
+	return u
+}
+
+// cancels reports whether deletions can be cancelled, which takes a write to etcd.
+func (u *undeleter) cancels() bool { return !u.ThroughAPI && u.APIServer == nil }
+
+// Prepare plans how the selected objects come back. It returns an error if they must not, or can't be found. The caller
+// closes the plan, whether it has run or not.
+//
+// Prepare changes nothing. If objects are still being deleted, the plan is the one that follows the end of that.
+func Prepare(ctx context.Context, o Options) (*Plan, error) {
+	u := newUndeleter(o)
+	if err := u.chooseMode(ctx); err != nil {
+		return nil, err
+	}
+	u.showMarks()
+	plan, err := u.find(ctx)
+	if err == nil {
+		plan, err = u.complete(ctx, plan)
+	}
+	if err != nil {
+		return nil, u.fail(ctx, err)
+	}
+	return plan, nil
+}
+
+// Writes reports whether there is anything to bring back.
+func (p *Plan) Writes() bool { return len(p.Objects)+len(p.NewUID) > 0 }
+
+// Acts reports whether [Run] changes the cluster. It protects endangered volumes even if nothing can come back.
+func (p *Plan) Acts() bool {
+	return p.Writes() || p.Cautions.Protects && len(p.Cautions.Endangered) > 0
+}
+
+// Cancelled returns the error for a plan that the user has declined.
+func (p *Plan) Cancelled() error { return errors.New("cancelled; nothing was changed") }
+
+// Close tells the [User] what is left to do, such as volumes that have kept another reclaim policy. It releases the backup.
+func (p *Plan) Close() error {
+	if p.undeleter.DryRun {
+		p.undeleter.nameRest()
+	}
+	return p.undeleter.close()
+}
+
+// fail closes an undelete that has no result to close.
+func (u *undeleter) fail(ctx context.Context, cause error) error {
+	if errors.Is(cause, past.ErrNotDeleted) {
+		u.nameUnknownMarks(ctx, 0)
+	}
+	return errors.Join(cause, u.close())
+}
+
+func (u *undeleter) close() error {
+	u.nameChanges()
+	if u.closeThen == nil {
+		return nil
+	}
+	return u.closeThen()
+}
+
+// narrowed reports whether -n or -l leaves out some of the deletions.
+func (u *undeleter) narrowed() bool {
+	return u.Several && (u.filter.Namespace != "" || u.filter.Labels != nil)
+}
+
+// complete turns a first plan into the one that the user sees.
+func (u *undeleter) complete(ctx context.Context, plan *Plan) (*Plan, error) {
+	accidents := u.separateAccidents()
+	plan, err := u.planAhead(ctx, plan)
+	if err != nil {
+		return nil, err
+	}
+	if u.narrowed() && len(plan.StillDeleted(Outcome{})) > 0 {
+		u.User.Warn(warning.Note(warning.Verdict, "some objects stay deleted; they may need others that -n or -l leaves out"))
+	}
+	if !u.running {
+		_, u.backupEnd, _ = u.then.Bounds(ctx) // only for a hint
+	}
+	if u.choice != nil {
+		u.omitted = addOmissions(plan, u.choice.Omitted)
+	}
+	plan, err = u.offerOmissions(ctx, plan)
+	if err != nil {
+		return nil, err
+	}
+	plan, err = u.withoutUnreadable(ctx, plan)
+	if err != nil {
+		return nil, err
+	}
+	u.noteKept(plan)
+	u.before = plan.kept.Revision
+	if u.APIServer != nil {
+		if err := u.noteHidden(ctx, plan); err != nil {
+			return nil, err
+		}
+	}
+	u.nameUnknownMarks(ctx, plan.revisionOf(Object{}))
+	u.forgettable = len(plan.NewUID) > 0 || slices.ContainsFunc(plan.Objects, isGone)
+	if err := u.admit(ctx, plan); err != nil {
+		return nil, err
+	}
+	plan.undeleter, plan.say, plan.step, plan.Cautions = u, u.noticeLine, u.User.Step, u.cautions(plan)
+	plan.At, plan.ByRevision = cmp.Or(u.kept, u.At.Time()), u.At.Revision() > 0
+	if plan.At.IsZero() && !plan.ByRevision && u.backupEnd > 0 {
+		plan.At = leaseTime(ctx, u.then, u.Target.prefix, plan.Revision)
+	}
+	plan.Cautions.Accidents = accidents
+	return plan, nil
+}
+
+// leaseTime returns the time of a backup's revision, for a header. It is zero if no Lease shows it, whatever the reason.
+func leaseTime(ctx context.Context, backup past.Source, prefix string, revision int64) time.Time {
+	clock, err := past.FindClock(ctx, backup, prefix)
+	if err != nil {
+		return time.Time{}
+	}
+	at, _ := clock.TimeOf(ctx, revision)
+	return at
+}
+
+func isGone(o Object) bool { return o.Held == "" }
+
+func (u *undeleter) cautions(plan *Plan) Cautions {
+	c := Cautions{
+		RestartCollector: plan.Checked > 0 && u.mode == modeEtcdOnly,
+		OtherEtcds:       slices.DeleteFunc(slices.Clone(u.OtherEtcds), history.IsTransient),
+		PastAdmission:    u.mode != modeThroughAPI && len(plan.Objects) > 0,
+	}
+	if at := plan.DeletedAt; at != nil && !u.Spec.NamesBackup() && slices.ContainsFunc(plan.Objects, isGone) {
+		c.ForgottenFrom = at.Add(u.remembered())
+	}
+	if u.held != nil {
+		c.Terminating, c.Endangered, c.Protects = u.held.objects, u.held.endangered, u.core != nil
+	}
+	return c
+}
+
+// withoutUnreadable returns a plan that writes no value of which it is known that the API server can't read it.
+func (u *undeleter) withoutUnreadable(ctx context.Context, plan *Plan) (*Plan, error) {
+	if u.mode != modeDirect {
+		return plan, nil
+	}
+	api, err := u.Clients.API()
+	if err != nil {
+		return nil, err
+	}
+	intact, err := withoutMarks(ctx, api, u.Etcd, plan)
+	if err != nil {
+		return nil, err
+	}
+	if intact != plan {
+		plan, u.omitted = intact, addOmissions(intact, u.omitted)
+	}
+	unreadable := findUnreadable(ctx, api, u.Etcd, plan)
+	if len(unreadable) == 0 {
+		return plan, nil
+	}
+	plan, err = plan.replanWithout(ctx, unreadable, u.Etcd)
+	if err != nil {
+		return nil, err
+	}
+	u.omitted = addOmissions(plan, u.omitted)
+	return plan, nil
+}
+
+// noteKept lets a plan say that it is from an earlier state than was asked for.
+func (u *undeleter) noteKept(plan *Plan) {
+	if u.kept.IsZero() {
+		return
+	}
+	asked := "the deletion"
+	if !u.At.IsZero() {
+		asked = stamp(u.At.Time())
+	}
+	text := fmt.Sprintf("this is the state of %s, the last backup before %s; the archive lacks the changes in between", stamp(u.kept), asked)
+	plan.Notes = append(plan.Notes, Note{Text: text})
+}
+
+func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// admit returns an error if a plan must not run. Another cluster's objects come back only as copies. Copies are rehearsed
+// first: without the named object, those that it owned must not come back either.
+func (u *undeleter) admit(ctx context.Context, plan *Plan) error {
+	if u.mode != modeThroughAPI {
+		if plan.OtherCluster {
+			return ErrOtherCluster
+		}
+		return nil
+	}
+	plan.Checked = 0 // the garbage collector remembers only the old UIDs
+	api, err := u.Clients.API()
+	if err != nil {
+		return err
+	}
+	refused, err := api.rehearsePlan(ctx, plan)
+	for _, left := range refused {
+		if left.Object.Object == plan.Target.Object {
+			u.nameRest()
+			refusal := fmt.Errorf("nothing was changed, because the API server refused %s in a dry run: %s", plan.Target.Describe(), left.Reason)
+			return command.WithHint(refusal, "remove the cause, then run this again: %s", u.same())
+		}
+	}
+	return err
+}
+
+// remembered returns how long etcd keeps a change at least. That is the usual time, unless its history is known to be shorter.
+func (u *undeleter) remembered() time.Duration {
+	if l := u.deletions; l != nil && l.Compacted && !l.End.IsZero() {
+		return min(l.End.Sub(l.TimeOf(l.From)), past.CompactionInterval)
+	}
+	return past.CompactionInterval
+}
+
+// separateAccidents returns the accidents of a period that the user has chosen, or nil unless there are several.
+func (u *undeleter) separateAccidents() *Deletions {
+	if !u.Several || u.lists || u.Names != nil {
+		return nil
+	}
+	if all := u.listing(); len(all.Accidents) > 1 {
+		return all
+	}
+	return nil
+}

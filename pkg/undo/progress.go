@@ -1,0 +1,47 @@
+package undo
+
+import (
+	"fmt"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+// HowToRestartCollector ends a sentence that asks for a restart of the leading kube-controller-manager.
+const HowToRestartCollector = "see which one leads: kubectl get lease kube-controller-manager -n kube-system; " +
+	"then, on that node: crictl stop $(crictl ps -q --name kube-controller-manager)"
+
+// report tells the user what happens while the objects come back.
+func (u *undeleter) report(e progress) {
+	switch e.Kind {
+	case eventForgetting:
+		u.User.Step("waiting 15s for the garbage collector to forget the deleted owners")
+	case eventNotForgotten:
+		u.User.Warn(warning.Note(warning.Detour, "the garbage collector may not have forgotten the deleted owners (%v); "+
+			"the objects are written anyway, and again if the garbage collector deletes them", e.Err))
+	case eventCollectorUnsafe:
+		u.User.Warn(warning.Note(warning.Next, "restart the leading kube-controller-manager soon, or its garbage collector may delete objects again (%v); %s",
+			e.Err, HowToRestartCollector))
+	case eventChecking:
+		u.User.Checking()
+	case eventCollectorBusy:
+		u.User.Step("waiting for the busy garbage collector; Ctrl-C ends only this check")
+	case eventCollected:
+		u.User.Detail(fmt.Sprintf("the garbage collector deleted %s again, and this command has undone that: %s",
+			etcd.Count(len(e.Objects), "object"), NameSome(e.Objects)))
+	case eventCheckedInEtcd:
+		u.User.Warn(warning.Note(warning.Detour, "the check looks into etcd, because the API server can't show the objects: %v", e.Err))
+	case eventUnchecked:
+		u.unchecked = true
+		u.User.Warn(warning.Note(warning.Verdict, "the check was ended early; in a minute, look for the objects with kubectl get"))
+	case eventTakenBack:
+		u.User.Warn(warning.Advisory(warning.Verdict, "the write of %s was taken back, because %s", NameSome(e.Objects), etcd.Shorten(e.Err)))
+	case eventCopying:
+		u.noticeLine("creating " + NameSome(e.Objects) + " through the API server instead, with a new UID")
+	case eventNotReadBack:
+		u.User.Warn(warning.Advisory(warning.Detour, "it is not known whether the API server can read %s: %s", NameSome(e.Objects), etcd.Shorten(e.Err)))
+		u.notice("check that now, because one value that it can't read keeps it from listing the whole type: %s", kubectl("get", e.Objects[0].Object))
+	case eventStayed:
+		u.User.Detail("the objects are still there")
+	}
+}

@@ -1,0 +1,186 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/client-go/metadata"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+)
+
+// interval is how often the check looks for the objects.
+const interval = 10 * time.Second
+
+// glance is how often a check that may end early asks whether the collector has caught up.
+const glance = 500 * time.Millisecond
+
+// deletedError means that objects were missing at the end of the check. Perhaps somebody has deleted them.
+type deletedError struct{ Objects []Object }
+
+func (e *deletedError) Error() string { return etcd.Count(len(e.Objects), "object") + " deleted again" }
+
+// Check makes sure that the API server shows the objects for the duration of wait, and longer while the garbage
+// collector is busy: until it has caught up, it may delete objects whose owners are back. Those are brought back again,
+// and so are objects that it had not yet deleted when the first plan was made. If ctx ends, the check ends without an
+// error.
+//
+// connect is called only in modeDirect. In modeEtcdOnly it looks into etcd, and copies are not checked. In any mode, the
+// plan's Objects are afterwards those that were written.
+func (r *writeRun) Check(ctx context.Context, period time.Duration, connect func() (metadata.Interface, meta.RESTMapper, error)) error {
+	r.Plan.Objects = slices.DeleteFunc(slices.Clone(r.Plan.Objects), func(o Object) bool {
+		return slices.ContainsFunc(r.conflicts, func(left Left) bool { return left.Object.Object == o.Object })
+	})
+	if r.Mode == modeThroughAPI || period <= 0 || len(r.Plan.Objects) == 0 {
+		return nil
+	}
+	w := watch{plan: r.Plan, target: r.Target, report: r.Report, writeAgain: r.writeAgain}
+	w.early = r.Early && (r.garbage != nil || r.Plan.collectable() == 0)
+	w.missing = func(ctx context.Context) ([]Object, error) { return r.Plan.missingIn(ctx, r.Etcd) }
+	if r.Mode == modeDirect {
+		client, mapper, err := connect()
+		if err != nil {
+			return err
+		}
+		w.missing = r.missingOnServer(client, mapper)
+	}
+	if r.garbage != nil {
+		w.caughtUp = r.caughtUp
+	}
+	return w.run(ctx, period)
+}
+
+// missingOnServer returns a look for missing objects. It uses etcd once the API server has failed to list them.
+func (r *writeRun) missingOnServer(client metadata.Interface, mapper meta.RESTMapper) func(context.Context) ([]Object, error) {
+	lists := true
+	return func(ctx context.Context) ([]Object, error) {
+		if r.garbage == nil && r.Plan.collectable() > 0 {
+			_ = r.litter(ctx) // a webhook may work again; Write has reported the refusal
+		}
+		if lists {
+			listing, cancel := context.WithTimeout(ctx, 2*time.Minute)
+			defer cancel()
+			missing, err := r.Plan.missingOnServer(listing, client, mapper)
+			if lists = err == nil; lists || ctx.Err() != nil {
+				return missing, err
+			}
+			if unreadable, readErr := r.readBack(ctx, &Outcome{}); unreadable { // it may not have answered after the write
+				return nil, cmp.Or(readErr, err)
+			}
+			r.Report(progress{Kind: eventCheckedInEtcd, Err: err})
+		}
+		return r.Plan.missingIn(ctx, r.Etcd)
+	}
+}
+
+// caughtUp reports whether all garbage is gone.
+func (r *writeRun) caughtUp(ctx context.Context) (bool, error) {
+	for _, garbage := range r.garbage {
+		if gone, err := garbage.Gone(ctx); !gone {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// watch is the loop of the check, with its I/O as funcs.
+type watch struct {
+	plan   *Plan
+	target Target
+	report func(progress)
+	early  bool // it ends when the collector has caught up
+
+	missing    func(context.Context) ([]Object, error)
+	writeAgain func(context.Context) (wrote bool, err error)
+	caughtUp   func(context.Context) (bool, error) // nil once the collector is no longer waited for
+}
+
+func (w *watch) run(ctx context.Context, period time.Duration) error {
+	w.report(progress{Kind: eventChecking})
+	saidBusy := false
+	final := false // once set, deletions are not attributed to the collector
+	for end := time.Now().Add(period); ; {
+		busy := w.collectorBusy(ctx)
+		pause := interval
+		if left := time.Until(end); left > 0 {
+			pause = min(left, interval)
+		} else if busy && !saidBusy {
+			saidBusy = true
+			w.report(progress{Kind: eventCollectorBusy})
+		}
+		for until := time.Now().Add(pause); w.early && busy && time.Now().Before(until) && deadline.Sleep(ctx, glance) == nil; {
+			busy = w.collectorBusy(ctx)
+		}
+		if w.early {
+			pause = glance
+		}
+		_ = deadline.Sleep(ctx, pause)
+		over := !busy && (w.early || !time.Now().Before(end))
+		missing, err := w.missing(ctx)
+		switch {
+		case ctx.Err() != nil:
+			w.report(progress{Kind: eventUnchecked})
+			return nil
+		case err != nil:
+			return err
+		}
+		// If the target itself is missing, somebody has deleted it on purpose.
+		if !final && !slices.ContainsFunc(missing, w.target.isRoot) {
+			wrote, err := w.writeAgain(ctx)
+			if err != nil {
+				return err
+			}
+			if wrote {
+				w.early = w.early && busy // or the collector has done what it shouldn't be able to
+				final, end = over && !time.Now().Before(end), time.Now().Add(max(time.Until(end), interval))
+				continue
+			}
+		}
+		switch {
+		case !over:
+		case len(missing) > 0:
+			return &deletedError{missing}
+		default:
+			w.report(progress{Kind: eventStayed, Objects: w.plan.Objects})
+			return nil
+		}
+	}
+}
+
+// collectorBusy reports whether the garbage collector has yet to check some of the objects.
+func (w *watch) collectorBusy(ctx context.Context) bool {
+	if w.caughtUp == nil {
+		return false
+	}
+	done, err := w.caughtUp(ctx)
+	if err != nil && ctx.Err() == nil {
+		w.report(progress{Kind: eventCollectorUnsafe, Err: err})
+		w.early = false
+	}
+	if done || err != nil {
+		w.caughtUp = nil
+	}
+	return w.caughtUp != nil
+}
+
+// writeAgain brings back what the garbage collector has deleted in the meantime, and reports whether there was
+// anything.
+func (r *writeRun) writeAgain(ctx context.Context) (bool, error) {
+	again, err := cmp.Or(r.latest, r.Plan).replanWith(ctx, keptObjects{}, r.Etcd)
+	if err != nil {
+		return false, err
+	}
+	r.latest = again
+	again.keepOnlyCollected()
+	if r.Plan.merge(again); len(again.Objects) == 0 {
+		return false, nil
+	}
+	r.Report(progress{Kind: eventCollected, Objects: again.Objects})
+	again.say = r.Plan.say
+	_, err = again.writeToEtcd(ctx, r.Etcd, r.Servers)
+	return true, err
+}
