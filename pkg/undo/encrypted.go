@@ -205,7 +205,8 @@ func (w *world) deletions(ctx context.Context, earlier past.Source, objects int)
 		return []period{{w.then, head}}, nil
 	}
 	for i, p := range periods {
-		if periods[i].end, err = collectedBy(ctx, earlier, w.target.prefix, p.end, head, objects); err != nil {
+		periods[i].end, err = collectedBy(ctx, earlier, w.target.prefix, p.end, head, objects)
+		if err != nil {
 			return nil, err
 		}
 	}

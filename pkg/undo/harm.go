@@ -89,7 +89,8 @@ func (w *heldDeletion) safeToRemove(p *Plan) map[types.UID]bool {
 	}
 	for _, left := range slices.Concat(p.Rebuilt, p.NewUID, p.Left) {
 		over := left.Reason.IsOver() && !w.late[left.stored.Key]
-		safe[left.UID] = left.Reason.IsRebuilt() || left.newUID && hasAPIServer || over
+		copied := left.newUID && hasAPIServer
+		safe[left.UID] = left.Reason.IsRebuilt() || copied || over
 	}
 	return safe
 }

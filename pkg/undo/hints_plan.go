@@ -30,7 +30,8 @@ var (
 
 // sinceWhen adds the time at which the history begins to an error that may be due to the history being too short.
 func (u *undeleter) sinceWhen(ctx context.Context, cause error) error {
-	if u.Several || u.Spec.NamesArchive() || !errors.Is(cause, past.ErrNotDeleted) && !errors.Is(cause, past.ErrForgotten) {
+	tooShort := errors.Is(cause, past.ErrNotDeleted) || errors.Is(cause, past.ErrForgotten)
+	if u.Several || u.Spec.NamesArchive() || !tooShort {
 		return cause
 	}
 	floor, _, err := u.then.Bounds(ctx)

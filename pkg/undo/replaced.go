@@ -18,7 +18,8 @@ import (
 // judgeReplaced is judge for an object whose key has another one now. A claim's data may still be on its old volume.
 func (w *world) judgeReplaced(ctx context.Context, o *Object, now past.KeyValue) (*Left, error) {
 	left := o.replaced(now, w.target.Object == o.Object)
-	if o.Group != "" || o.Resource != claimType || left.Reason.Code != reason.ExistsAgain && left.Reason.Code != reason.Replaced {
+	compared := left.Reason.Code == reason.ExistsAgain || left.Reason.Code == reason.Replaced
+	if o.Group != "" || o.Resource != claimType || !compared {
 		return &left, nil
 	}
 	claim, err := registry.Decode(o.stored.Value)

@@ -523,7 +523,9 @@ func TestLeft(t *testing.T) {
 			switch {
 			case test.reason == "" && (len(plan.Objects) != 1 || len(left) != 0):
 				t.Errorf("it stays out: %+v", left)
-			case test.reason != "" && (len(plan.Objects) != 0 || len(left) != 1 || !strings.HasPrefix(left[0].Reason.String(), test.reason)):
+			case test.reason != "" && (len(plan.Objects) != 0 || len(left) != 1):
+				t.Errorf("%v come back, and %v stay deleted", plan.Objects, left)
+			case test.reason != "" && !strings.HasPrefix(left[0].Reason.String(), test.reason):
 				t.Errorf("got %d objects, and left out: %+v", len(plan.Objects), left)
 			}
 		})

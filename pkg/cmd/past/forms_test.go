@@ -134,7 +134,8 @@ func TestAStuckNamespaceHoldsUpOnlyWhatNeedsIt(t *testing.T) {
 		if !strings.HasPrefix(text, "waiting until the deletion") {
 			return
 		}
-		if waits++; waits == 2 {
+		waits++
+		if waits == 2 {
 			s.want(true, free...)
 			s.want(false, waiting...)
 			s.remove("configmaps/tools/last", "namespaces/tools")

@@ -88,7 +88,8 @@ func TestDependentThatIsStillGoing(t *testing.T) {
 	for _, args := range []string{
 		"sts/db", "sts -l app=db", "sts/db --from-file " + file, "--since 1 --from-file " + file, fmt.Sprint("sts/db clusterrole/reader --at ", at),
 	} {
-		s.says(0, "undelete -n default --dry-run "+args, "1 configmap, 1 persistentvolumeclaim, 1 statefulset", "still being deleted: persistentvolumeclaims default/data")
+		s.says(0, "undelete -n default --dry-run "+args, "1 configmap, 1 persistentvolumeclaim, 1 statefulset",
+			"still being deleted: persistentvolumeclaims default/data")
 	}
 	s.undoWhile(undo.NewTarget("/registry", "apps", registry.Object{Resource: "statefulsets", Namespace: "default", Name: "db"}), func() {
 		s.remove(claim, below)

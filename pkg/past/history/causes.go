@@ -145,7 +145,8 @@ func (l *Log) link() {
 		places := d.places()
 		adopt(byName[places[0]], false)
 		for _, p := range byName[places[1]] {
-			if d.parent != nil && d.parent != p && !d.owned && p.causes(d) {
+			inNamespace := d.parent != nil && d.parent != p && !d.owned
+			if inNamespace && p.causes(d) {
 				d.also = p
 			}
 		}
@@ -207,7 +208,8 @@ func (d *deletion) isHousekeeping() bool {
 		return false
 	case metav1.GetControllerOf(d.meta) != nil:
 		return true
-	case strings.Contains(d.meta.Annotations[HookAnnotation+"-delete-policy"], "hook-succeeded") && d.born && d.meta.Annotations[corev1.LastAppliedConfigAnnotation] == "":
+	case strings.Contains(d.meta.Annotations[HookAnnotation+"-delete-policy"], "hook-succeeded") &&
+		d.born && d.meta.Annotations[corev1.LastAppliedConfigAnnotation] == "":
 		return true // Helm has made it, and not kubectl from Helm's output
 	case d.Resource == "apiservices": // it comes and goes with a definition
 		return d.meta.Labels["kube-aggregator.kubernetes.io/automanaged"] != ""
@@ -264,7 +266,8 @@ func (d *deletion) isRebuilt() bool {
 // lookNow finds out what the keys have now. The history of the running etcd shows which of them exist.
 func (l *Log) lookNow(ctx context.Context) error {
 	asked := slices.DeleteFunc(slices.Clone(l.deletions), func(d *deletion) bool {
-		return transient(d.Object) || !l.compared && d.gone > 0 && d.again == 0
+		knownGone := !l.compared && d.gone > 0 && d.again == 0
+		return transient(d.Object) || knownGone
 	})
 	for chunk := range slices.Chunk(asked, 500) {
 		wanted := make([]past.Version, len(chunk))

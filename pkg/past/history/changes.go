@@ -30,7 +30,8 @@ type event struct {
 
 // readHistory finds the deletions after From, and reads the objects as they were before.
 func (l *Log) readHistory(ctx context.Context) (err error) {
-	if l.ticks, l.End, err = past.FollowTicks(ctx, l.in.Then, l.in.Prefix, l.From); err != nil {
+	l.ticks, l.End, err = past.FollowTicks(ctx, l.in.Then, l.in.Prefix, l.From)
+	if err != nil {
 		return err
 	}
 	if l.To-l.From > past.LongHistory { // a source chooses how to read by the length, which the parts don't show

@@ -202,7 +202,8 @@ func (c *Choice) noteEdges(f Filter, members []*deletion) {
 	l, roots := c.log, map[*deletion]bool{}
 	var undated []*deletion
 	for _, d := range members {
-		if roots[d.root()] = true; d.parent == nil && d.began > l.To && d.now == missing {
+		roots[d.root()] = true
+		if d.parent == nil && d.began > l.To && d.now == missing {
 			undated = append(undated, d)
 		}
 	}
@@ -223,7 +224,8 @@ func (c *Choice) noteEdges(f Filter, members []*deletion) {
 		}
 		early, _ := slices.BinarySearchFunc(outside, since, func(d *deletion, since int64) int { return cmp.Compare(d.began, since) })
 		c.omit(reason.BeforePeriod, outside[:early])
-		c.note(fmt.Sprintf("stays deleted because of --until, but seems to be part of the same accident; for all of it, pass --since %d --until %d", first, last), outside[early:])
+		c.note(fmt.Sprintf("stays deleted because of --until, but seems to be part of the same accident; for all of it, pass --since %d --until %d", first, last),
+			outside[early:])
 		if l.Compacted && !l.apart(l.From, first) {
 			c.Notes = append(c.Notes, Note{Text: "the history begins just before these deletions, so the first part of the accident may be missing; " +
 				"an older backup has it"})

@@ -19,8 +19,10 @@ type Filter struct {
 }
 
 func (f Filter) narrows(d *deletion) bool {
-	in := f.Namespace == "" || d.Namespace == f.Namespace || d.is(namespaces) && d.Name == f.Namespace
-	return in && (f.Labels == nil || d.meta != nil && f.Labels.Matches(labels.Set(d.meta.Labels)))
+	isNamespace := d.is(namespaces) && d.Name == f.Namespace
+	inside := f.Namespace == "" || d.Namespace == f.Namespace || isNamespace
+	matches := f.Labels == nil || d.meta != nil && f.Labels.Matches(labels.Set(d.meta.Labels))
+	return inside && matches
 }
 
 // cannotReadLabelsOf reports whether the filter may mean an object that is not back, but its labels are encrypted.

@@ -58,7 +58,8 @@ func TestTooMuchIsRefusedEarly(t *testing.T) {
 		"the writes were compacted":   {1 + count, (maxBytes + chunkBytes) >> 20},
 	} {
 		history := &heavyHistory{count: count, floor: test.floor, value: make([]byte, 1<<20)}
-		if _, err := Read(t.Context(), Input{Then: history, Now: history, Running: true, Prefix: "/registry/"}, 0); !errors.Is(err, ErrTooMuch) || history.read > test.most {
+		_, err := Read(t.Context(), Input{Then: history, Now: history, Running: true, Prefix: "/registry/"}, 0)
+		if !errors.Is(err, ErrTooMuch) || history.read > test.most {
 			t.Errorf("%s: %v after %d values, want at most %d", name, err, history.read, test.most)
 		}
 	}

@@ -30,7 +30,9 @@ func Read(ctx context.Context, in Input, since int64) (*Log, error) {
 	}
 	l, err := in.readAccident(ctx, floor, head, min(since, head+1))
 	if errors.Is(err, past.ErrForgotten) { // etcd may have been compacted just now
-		if raised, _, boundsErr := in.Then.Bounds(ctx); boundsErr == nil && raised > floor && (since == 0 || since > raised) {
+		raised, _, boundsErr := in.Then.Bounds(ctx)
+		remains := since == 0 || since > raised
+		if boundsErr == nil && raised > floor && remains {
 			return Read(ctx, in, since)
 		}
 	}

@@ -58,11 +58,13 @@ func nextChunk(deletions []*deletion, guess int) []*deletion {
 }
 
 func (l *Log) keep(d *deletion, kv past.KeyValue) error {
-	if l.bytes += len(kv.Value) - len(d.value.Value); l.bytes > maxBytes {
+	l.bytes += len(kv.Value) - len(d.value.Value)
+	if l.bytes > maxBytes {
 		return ErrTooMuch
 	}
 	d.value = kv
-	if d.meta, _ = registry.Metadata(kv.Value); d.meta != nil {
+	d.meta, _ = registry.Metadata(kv.Value) // nil if it is encrypted
+	if d.meta != nil {
 		d.meta.ManagedFields = nil // the largest part, and not needed
 		if d.meta.DeletionTimestamp != nil {
 			d.began = l.From // or earlier
@@ -75,7 +77,8 @@ func (l *Log) keep(d *deletion, kv past.KeyValue) error {
 func (l *Log) compare(ctx context.Context) (err error) {
 	now := l.in.Now
 	l.compared = true
-	if _, l.seen, err = now.Bounds(ctx); err != nil {
+	_, l.seen, err = now.Bounds(ctx)
+	if err != nil {
 		return err
 	}
 	known := map[string]bool{}

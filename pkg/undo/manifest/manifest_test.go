@@ -88,9 +88,14 @@ func TestFolders(t *testing.T) {
 		}
 	}
 	flat := &Reader{}
-	if got, err := manifestRead(t, flat, dir); got != "configmap/a" || err != nil || !slices.Equal(flat.Subfolders, []string{in("more")}) ||
-		!slices.Equal(flat.Kustomizations, []string{dir}) || len(flat.Skipped) != 1 || !strings.HasPrefix(flat.Skipped[0].Error(), in("values.yaml")) {
-		t.Errorf("%s, %v, %+v", got, err, flat)
+	if got, err := manifestRead(t, flat, dir); got != "configmap/a" || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+	if !slices.Equal(flat.Subfolders, []string{in("more")}) || !slices.Equal(flat.Kustomizations, []string{dir}) {
+		t.Errorf("%+v", flat)
+	}
+	if len(flat.Skipped) != 1 || !strings.HasPrefix(flat.Skipped[0].Error(), in("values.yaml")) {
+		t.Errorf("%+v", flat)
 	}
 	for source, want := range map[string]string{
 		dir: "configmap/a configmap/b configmap/c", in("*/b.y?ml"): "configmap/b", in("a.yaml") + "," + in("more/deep"): "configmap/a configmap/c",
@@ -118,7 +123,8 @@ func TestURL(t *testing.T) {
 	if got, err := manifestRead(t, &Reader{Namespace: "shop"}, server.URL+"/app.yaml"); got != "configmap/a@shop" || err != nil {
 		t.Errorf("%s, %v", got, err)
 	}
-	if _, err := manifestRead(t, &Reader{}, server.URL+"/other?token=hunter2"); err == nil || err.Error() != server.URL+"/other: the server answers with the status 404" {
+	_, err := manifestRead(t, &Reader{}, server.URL+"/other?token=hunter2")
+	if err == nil || err.Error() != server.URL+"/other: the server answers with the status 404" {
 		t.Error(err)
 	}
 }
