@@ -231,9 +231,16 @@ func (c *cluster) operate(t *testing.T, things []*thing) {
 // compact makes etcd forget its history, and returns its revision.
 func (c *cluster) compact(t *testing.T) int64 {
 	t.Helper()
-	now, err := c.etcd.Put(t.Context(), "drill", "")
+	revision := c.advance(t)
+	_, err := c.etcd.Compact(t.Context(), revision)
 	must(t, err)
-	_, err = c.etcd.Compact(t.Context(), now.Header.Revision)
+	return revision
+}
+
+// advance writes a key that is no object, and returns its revision.
+func (c *cluster) advance(t *testing.T) int64 {
+	t.Helper()
+	now, err := c.etcd.Put(t.Context(), "drill", "")
 	must(t, err)
 	return now.Header.Revision
 }

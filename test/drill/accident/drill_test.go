@@ -150,7 +150,6 @@ func (c *cluster) play(t *testing.T, s story, has map[string]string) (j judge, a
 	if j.allCopies {
 		c.awaitForgetting(t, since)
 	}
-	has["--at"] = fmt.Sprint(since)
 	if s.decoy != nil {
 		c.create(t, s, s.decoy, "old", uids)
 	}
@@ -162,6 +161,7 @@ func (c *cluster) play(t *testing.T, s story, has map[string]string) (j judge, a
 	if s.decoy != nil {
 		c.remove(t, s.decoy, metav1.DeletePropagationBackground)
 	}
+	intact := c.advance(t)
 	emptied := false
 	for _, d := range s.deletions {
 		time.Sleep(d.pause)
@@ -187,8 +187,15 @@ func (c *cluster) play(t *testing.T, s story, has map[string]string) (j judge, a
 		c.quiet(t, 2*time.Second)
 	}
 	if s.role != "" {
-		c.letIn(t, s)
+		c.letIn(t, s, intact)
 	}
+	if s.fault == compaction {
+		since = intact
+	}
+	if s.fault == timestamps {
+		since = toStamp(since)
+	}
+	has["--at"] = fmt.Sprint(since)
 	if s.keyChange != "" {
 		c.changeKey(t, s.keyChange)
 		for _, o := range s.things {
@@ -203,6 +210,9 @@ func (c *cluster) play(t *testing.T, s story, has map[string]string) (j judge, a
 			return j, s.names()
 		}
 		return j, append(s.names(), "--from-file", snapshot)
+	}
+	if s.fault != compaction { // that is for the command that writes
+		c.compareForms(t, s, since)
 	}
 	return j, c.firstCommand(t, s, since)
 }

@@ -4,6 +4,7 @@ package accident
 
 import (
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -57,10 +58,12 @@ func (s *story) hide(as role, seed uint64) {
 		s.twist = ""
 		s.strike(d, func(t *thing) bool { return t.namespace != "" && !t.controlled })
 	}
+	s.fault = pick(d, "", "", failedRequest, cutConnection, compaction, unreadableType, timestamps)
 }
 
-// letIn writes the operator's kubeconfig. It leads to a load balancer, which signs each request in.
-func (c *cluster) letIn(t *testing.T, s story) {
+// letIn writes the operator's kubeconfig. It leads to a load balancer, which signs each request in, and has the
+// story's fault. intact is a revision just before the accident.
+func (c *cluster) letIn(t *testing.T, s story, intact int64) {
 	config, err := clientcmd.BuildConfigFromFlags("", c.Kubeconfig)
 	must(t, err)
 	servers := []string{config.Host}
@@ -77,6 +80,7 @@ func (c *cluster) letIn(t *testing.T, s story) {
 	}
 	transport, err := rest.TransportFor(config)
 	must(t, err)
+	transport = &faultyTransport{RoundTripper: transport, fault: s.fault, compact: func() { c.compactAt(t, intact) }}
 	var requests atomic.Int64
 	balancer := httptest.NewTLSServer(&httputil.ReverseProxy{
 		Transport: transport, FlushInterval: -1, ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
@@ -95,6 +99,15 @@ func (c *cluster) letIn(t *testing.T, s story) {
 	file.Clusters["test"].CertificateAuthorityData = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: balancer.Certificate().Raw})
 	c.operator = filepath.Join(t.TempDir(), "kubeconfig")
 	must(t, clientcmd.WriteToFile(*file, c.operator))
+}
+
+// compactAt compacts etcd as the API server's compactor does. It may be called from any goroutine.
+func (c *cluster) compactAt(t *testing.T, revision int64) {
+	_, noteErr := c.etcd.Put(t.Context(), "compact_rev_key", strconv.FormatInt(revision, 10))
+	_, err := c.etcd.Compact(t.Context(), revision)
+	if err := errors.Join(noteErr, err); err != nil {
+		t.Error(err)
+	}
 }
 
 // awaitForgetting tells the API server of a compaction as its own compactor does, and waits until its memory has nothing older.

@@ -133,6 +133,7 @@ type story struct {
 
 	role  role // empty if the operator can reach etcd
 	route route
+	fault fault // may be empty
 }
 
 type dice struct{ *rand.Rand }
@@ -172,9 +173,6 @@ func newStory(seed uint64) story {
 	only := s.deletions[0]
 	s.recreates = len(s.deletions) == 1 && s.way != byList && only.kind.is("ConfigMap", "Secret", "Widget", "Role") && only.finalizer == "" &&
 		only.policy == metav1.DeletePropagationBackground && d.chance(50)
-	if only.controlled && only.kind.is("Widget", "Role") {
-		s.recreates = false // what a controller has made again counts only if it holds data
-	}
 	if s.way != byList && s.way != byPeriod {
 		s.decoy = &thing{kind: kindNamed("ClusterRole"), name: fmt.Sprint("decoy-", seed)}
 	}
@@ -274,7 +272,7 @@ func (s story) String() string {
 	fmt.Fprintf(&text, "by %s, in a hurry: %t, created again: %t\n", s.way, s.hurries, s.recreates)
 	fmt.Fprintf(&text, "twist: %q, encrypted: %t, key: %q, passed: %t\n", s.twist, s.encrypted, s.keyChange, s.passesKeys)
 	if s.role != "" {
-		fmt.Fprintf(&text, "as %s, through %s\n", s.role, s.route)
+		fmt.Fprintf(&text, "as %s, through %s, with the fault %q\n", s.role, s.route, s.fault)
 	}
 	for _, t := range s.things {
 		fmt.Fprintln(&text, " ", t)
