@@ -66,7 +66,7 @@ func TestUndeleteSelected(t *testing.T) {
 
 	none := run(t, "undelete", "deployments", "-l", "app=none", "-n", "picked", "--yes")
 	none.wantExit(t, 1)
-	none.wantStderr(t, "deployments with app=none in picked were not deleted", "no deletion found since")
+	none.wantStderr(t, "deployments with app=none in picked were not deleted", "no deletion found")
 	got := run(t, "undelete", "deployments", "-l", "app=chosen", "-A", "--yes", "--wait", "11s")
 	got.wantExit(t, 0)
 	got.wantStdout(t, "deployments with app=chosen are back: 4 objects")
