@@ -12,16 +12,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 )
 
-// A user who agrees to wait for the end of a deletion has not seen the plan yet, and is asked
-// again. The plan stands above the question, although standard output goes elsewhere.
-func TestUndeleteAsksAgain(t *testing.T) {
+// The plan stands above the only question, although standard output goes elsewhere. The wait for a deletion follows the answer.
+func TestUndeleteAsksBeforeItWaits(t *testing.T) {
 	t.Parallel()
 	cluster, reach := clitest.StartEtcds(t, etcdtest.Options{})
 	raw := cluster.Open(cluster.Leader()).Raw()
@@ -33,7 +31,7 @@ func TestUndeleteAsksAgain(t *testing.T) {
 		}
 	}
 	inner, outer := clitest.OpenTerminal(t)
-	if _, err := outer.WriteString("y\nn\n"); err != nil {
+	if _, err := outer.WriteString("y\n"); err != nil {
 		t.Fatal(err)
 	}
 	planned := make(chan struct{})
@@ -53,8 +51,8 @@ func TestUndeleteAsksAgain(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), commandLimit)
 	defer cancel()
 	code := s.Execute(undo.WithLimits(ctx, undo.Limits{Settle: time.Millisecond}), newRootCommand(s), slices.Concat([]string{"undelete",
-		"ns/shop", "-o", "wide"}, reach))
-	if code != cli.ExitError || ctx.Err() != nil {
+		"ns/shop", "-o", "wide", "--wait", "0"}, reach))
+	if code != 0 || ctx.Err() != nil {
 		t.Errorf("code %d, %s", code, out)
 	}
 	select {
@@ -62,7 +60,7 @@ func TestUndeleteAsksAgain(t *testing.T) {
 	case <-ctx.Done():
 		t.Errorf("the terminal has not shown the plan: %s", out)
 	}
-	if got, err := raw.Get(t.Context(), key); err != nil || len(got.Kvs) != 0 {
-		t.Errorf("it was written back, though the second answer was no: %v", err)
+	if got, err := raw.Get(t.Context(), key); err != nil || len(got.Kvs) != 1 || got.Kvs[0].CreateRevision <= 2 {
+		t.Errorf("it was not written back: %v", err)
 	}
 }

@@ -161,6 +161,8 @@ func TestVolumeStaysProtectedUntilItsClaimIsBack(t *testing.T) {
 	}
 	const claim = "persistentvolumeclaims/shop/data"
 	whole := c.stored[claim]
+	wantRetained("intact, and its owner is still being deleted", "disk")
+	waited.objects = nil
 	c.put(claim, &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: new(metav1.Now())}})
 	wantRetained("being deleted", "disk")
 	c.delete(claim)

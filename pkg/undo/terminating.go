@@ -95,7 +95,8 @@ func (w *heldDeletion) await(ctx context.Context, o *waitOptions) (remaining []r
 	w.objects = slices.DeleteFunc(slices.Clone(w.objects), func(o Object) bool {
 		return !slices.ContainsFunc(going, func(kv past.KeyValue) bool { return kv.Key == o.stored.Key })
 	})
-	w.pending = keysOf(w.objects)
+	w.pending, w.safe = keysOf(w.objects), nil
+	w.target = Several(w.target.prefix, slices.Collect(maps.Keys(namesOf(w.objects)))) // the others may come back now
 	for _, holder := range holdersOf(w.objects) {
 		remaining = append(remaining, holder.Object)
 	}
@@ -315,6 +316,9 @@ func (w *heldDeletion) claimStays(ctx context.Context, claim *corev1.ObjectRefer
 		return false, nil
 	}
 	key := registry.Key(w.target.prefix, "", registry.Object{Resource: "persistentvolumeclaims", Namespace: claim.Namespace, Name: claim.Name})
+	if len(holdersOf(w.objects)) > 0 && w.goes(key) { // its turn is still to come
+		return false, nil
+	}
 	now, err := w.live.Newest(ctx, []string{key})
 	kv, exists := now[key]
 	return exists && deletedAt(&kv) == nil, err
