@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -31,8 +32,12 @@ func TestPastThroughEtcdctl(t *testing.T) {
 	raw := client.Raw()
 	ctl := past.Live{Client: etcd.NewEtcdctl(func(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
 		c := exec.CommandContext(ctx, filepath.Join(dir, "etcdctl"), append([]string{"--endpoints", server.Members[0].ClientURL}, args...)...)
-		c.Stdin, c.Stdout = stdin, stdout
-		return c.Run()
+		var said strings.Builder // an exec in a pod has it in its error too
+		c.Stdin, c.Stdout, c.Stderr = stdin, stdout, &said
+		if err := c.Run(); err != nil {
+			return fmt.Errorf("%w: %s", err, said.String())
+		}
+		return nil
 	})}
 
 	const odd = "k8s\x00\n\xff\xfe\"'\\ $(x) \u2028é\ufffd"
