@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -21,11 +19,12 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // fieldManager is the field manager of the objects that we create or change through the API server.
-const fieldManager = "kubectl-etcd"
+const fieldManager = apiwrite.FieldManager
 
 // API creates and changes objects through the API server.
 type API struct {
@@ -111,7 +110,7 @@ func (a API) create(ctx context.Context, o Object, uids map[types.UID]types.UID,
 			return nil, err
 		}
 	}
-	made, err := createCopy(ctx, client, object)
+	made, err := apiwrite.Create(ctx, client, object, apiwrite.Options{})
 	if apierrors.IsAlreadyExists(err) { // for example because a controller has created it
 		made, err = client.Get(ctx, object.GetName(), metav1.GetOptions{})
 		if err == nil {
@@ -145,52 +144,6 @@ func (a API) meet(ctx context.Context, client dynamic.ResourceInterface, o Objec
 func claimedVolume(claim *unstructured.Unstructured) string {
 	name, _, _ := unstructured.NestedString(claim.Object, "spec", "volumeName")
 	return name
-}
-
-// createCopy creates an object anew. A Service keeps its addresses and its node ports, each unless the API server refuses them.
-func createCopy(ctx context.Context, client dynamic.ResourceInterface, old *unstructured.Unstructured) (*unstructured.Unstructured, error) {
-	object, options := old.DeepCopy(), metav1.CreateOptions{FieldManager: fieldManager}
-	clean(object)
-	if object.GetAPIVersion() == "v1" && object.GetKind() == "Service" {
-		same := object.DeepCopy()
-		same.Object["spec"] = old.DeepCopy().Object["spec"]
-		for range 2 { // the API server names only the first that is taken
-			made, err := client.Create(ctx, same, options)
-			switch {
-			case !mayBeTaken(err):
-				return made, err
-			case strings.Contains(strings.ToLower(err.Error()), "nodeport"):
-				dropNodePorts(same)
-			default:
-				dropAddresses(same)
-			}
-		}
-	}
-	return client.Create(ctx, object, options)
-}
-
-// mayBeTaken reports whether the API server may have refused a Service's address or port. For a health check's port that is an
-// internal error (Kubernetes' pkg/registry/core/service/storage/alloc.go). Other such errors may pass, as a webhook's does.
-func mayBeTaken(err error) bool {
-	return apierrors.IsInvalid(err) || apierrors.IsInternalError(err) && strings.Contains(err.Error(), "failed to allocate")
-}
-
-func dropAddresses(service *unstructured.Unstructured) {
-	if ip, _, _ := unstructured.NestedString(service.Object, "spec", "clusterIP"); ip != "None" {
-		unstructured.RemoveNestedField(service.Object, "spec", "clusterIP")
-		unstructured.RemoveNestedField(service.Object, "spec", "clusterIPs")
-	}
-}
-
-func dropNodePorts(service *unstructured.Unstructured) {
-	unstructured.RemoveNestedField(service.Object, "spec", "healthCheckNodePort")
-	ports, _, _ := unstructured.NestedSlice(service.Object, "spec", "ports")
-	for _, port := range ports {
-		if port, ok := port.(map[string]any); ok {
-			delete(port, "nodePort")
-		}
-	}
-	_ = unstructured.SetNestedSlice(service.Object, ports, "spec", "ports")
 }
 
 // resource returns the client for a kind.
@@ -270,40 +223,4 @@ func finished(object *unstructured.Unstructured) bool {
 		c, ok := condition.(map[string]any)
 		return ok && c["status"] == "True" && (c["type"] == "Complete" || c["type"] == "Failed")
 	})
-}
-
-// clean removes what the API server and controllers set for this one object.
-func clean(object *unstructured.Unstructured) {
-	for _, field := range []string{"uid", "resourceVersion", "generation", "creationTimestamp", "managedFields", "selfLink", "deletionTimestamp", "deletionGracePeriodSeconds"} {
-		unstructured.RemoveNestedField(object.Object, "metadata", field)
-	}
-	unstructured.RemoveNestedField(object.Object, "status")
-	switch object.GetKind() {
-	case "Service":
-		dropAddresses(object)
-		dropNodePorts(object)
-	case "Pod":
-		unstructured.RemoveNestedField(object.Object, "spec", "nodeName")
-	case "Job":
-		if manual, _, _ := unstructured.NestedBool(object.Object, "spec", "manualSelector"); !manual {
-			unstructured.RemoveNestedField(object.Object, "spec", "selector")
-			for _, labels := range [][]string{{"metadata", "labels"}, {"spec", "template", "metadata", "labels"}} {
-				for _, label := range []string{"controller-uid", "batch.kubernetes.io/controller-uid"} {
-					unstructured.RemoveNestedField(object.Object, append(slices.Clone(labels), label)...)
-				}
-			}
-		}
-	case "PersistentVolumeClaim": // with these, Kubernetes would report the claim as lost
-		for _, name := range []string{"pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller"} {
-			unstructured.RemoveNestedField(object.Object, "metadata", "annotations", name)
-		}
-	case "PersistentVolume":
-		unstructured.RemoveNestedField(object.Object, "spec", "claimRef", "uid")
-		unstructured.RemoveNestedField(object.Object, "spec", "claimRef", "resourceVersion")
-	case "Secret":
-		if kind, _, _ := unstructured.NestedString(object.Object, "type"); kind == string(corev1.SecretTypeServiceAccountToken) {
-			unstructured.RemoveNestedField(object.Object, "metadata", "annotations", corev1.ServiceAccountUIDKey)
-			unstructured.RemoveNestedField(object.Object, "data") // the token was for the old account
-		}
-	}
 }

@@ -3,7 +3,6 @@ package undo
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -18,7 +17,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	validation "k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/client-go/dynamic/fake"
 	"k8s.io/client-go/kubernetes/scheme"
 	clienttesting "k8s.io/client-go/testing"
@@ -308,52 +306,5 @@ func TestClaimKeepsVolumeThatComesBackWithIt(t *testing.T) {
 		if err != nil || claimedVolume(made) != want {
 			t.Errorf("got %v, %v; want a claim for the volume %q", made, err, want)
 		}
-	}
-}
-
-func TestServiceKeepsWhatIsFree(t *testing.T) {
-	invalid := func(path string) error {
-		cause := validation.Invalid(validation.NewPath(path), "", "already allocated")
-		return apierrors.NewInvalid(schema.GroupKind{Kind: "Service"}, "web", validation.ErrorList{cause})
-	}
-	const ip, port, health = "10.96.0.7", "30080", "30081"
-	taken := map[string]error{
-		ip: invalid("spec.clusterIPs"), port: invalid("spec.ports[0].nodePort"),
-		health: apierrors.NewInternalError(errors.New("failed to allocate requested HealthCheck NodePort 30081: provided port is already allocated")),
-	}
-	old, err := registry.Decode(registrytest.Stored(t, &corev1.Service{ObjectMeta: metaOf("shop", "web"), Spec: corev1.ServiceSpec{
-		ClusterIP: ip, ClusterIPs: []string{ip}, HealthCheckNodePort: 30081, Ports: []corev1.ServicePort{{Port: 80, NodePort: 30080}},
-	}}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	create := func(refuse func(sent string) error) (string, error) {
-		client, sent := fake.NewSimpleDynamicClient(scheme.Scheme), ""
-		client.PrependReactor("create", "services", func(action clienttesting.Action) (bool, runtime.Object, error) {
-			sent = fmt.Sprint(action.(clienttesting.CreateAction).GetObject())
-			return true, old, refuse(sent)
-		})
-		_, err := createCopy(t.Context(), client.Resource(corev1.SchemeGroupVersion.WithResource("services")).Namespace("shop"), old)
-		return sent, err
-	}
-	for _, test := range []struct{ taken, kept []string }{
-		{nil, []string{ip, port, health}}, {[]string{ip}, []string{port, health}}, {[]string{port}, []string{ip}},
-		{[]string{health}, []string{ip}}, {[]string{ip, port}, nil},
-	} {
-		sent, err := create(func(sent string) error {
-			for _, use := range test.taken {
-				if strings.Contains(sent, use) {
-					return taken[use]
-				}
-			}
-			return nil
-		})
-		if err != nil || slices.ContainsFunc(test.kept, func(use string) bool { return !strings.Contains(sent, use) }) {
-			t.Errorf("with %v taken: got %s, %v; want that it keeps %v", test.taken, sent, err, test.kept)
-		}
-	}
-	webhookIsDown := func(string) error { return apierrors.NewInternalError(errors.New("failed calling webhook")) }
-	if sent, err := create(webhookIsDown); err == nil || !strings.Contains(sent, ip) {
-		t.Errorf("a failure that may pass has cost the address: %s, %v", sent, err)
 	}
 }

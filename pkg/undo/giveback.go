@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 )
 
 // giveBackAll gives the fields of the copies that [API.createCopies] has made the managers of the originals. Call it after the last
@@ -49,5 +50,5 @@ func (a API) giveBack(ctx context.Context, o Object) error {
 	if err != nil {
 		return err
 	}
-	return giveBackFields(ctx, client, fieldManager, now, then)
+	return apiwrite.GiveBackFields(ctx, client, fieldManager, now, then)
 }

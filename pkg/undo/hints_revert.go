@@ -1,7 +1,6 @@
 package undo
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -11,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 )
 
 // atRevision returns one of our commands for the object's earlier state.
@@ -29,15 +28,7 @@ func (r *reversion) notChanged(cause error) error {
 		err := fmt.Errorf("%s was not changed back, because something else has changed it meanwhile", r.name())
 		return command.WithHint(err, "see which client that is: %s", r.history())
 	}
-	return fmt.Errorf("change %s back: %w", r.name(), r.concealed(r.now, cause))
-}
-
-// concealed returns an answer of the API server without the values of a Secret.
-func (r *reversion) concealed(now *unstructured.Unstructured, cause error) error {
-	if text := past.ConcealText(cause.Error(), now.Object, r.then.Object); text != cause.Error() {
-		return errors.New(text)
-	}
-	return cause
+	return fmt.Errorf("change %s back: %w", r.name(), apiwrite.Conceal(cause, r.now, r.then))
 }
 
 // forTheRest says how to get the fields that were left out.

@@ -8,9 +8,9 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
@@ -60,7 +60,6 @@ func (a API) rehearse(ctx context.Context, o Object) error {
 	if err != nil {
 		return err
 	}
-	clean(object)
-	_, err = client.Create(ctx, object, metav1.CreateOptions{FieldManager: fieldManager, DryRun: []string{metav1.DryRunAll}})
+	_, err = apiwrite.Create(ctx, client, object, apiwrite.Options{DryRun: true, WithStatus: o.isCustom()})
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
@@ -82,7 +83,7 @@ func (o *Object) replaced(now past.KeyValue, named bool) Left {
 	}
 	for _, object := range []*unstructured.Unstructured{before, after} {
 		address, _, _ := unstructured.NestedString(object.Object, "spec", "clusterIP")
-		if clean(object); named && address != "" {
+		if apiwrite.Clean(object); named && address != "" {
 			_ = unstructured.SetNestedField(object.Object, address, "spec", "clusterIP")
 		}
 		delete(object.Object, "apiVersion")

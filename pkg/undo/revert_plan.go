@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -96,7 +97,7 @@ func PrepareRevert(ctx context.Context, o RevertOptions) (*RevertPlan, error) {
 			r.User.Warn(warning.Note(warning.Verdict, "the API server says: %q", line))
 		}
 		return nil, command.WithHints(fmt.Errorf("%s differs only in what can't be changed back: %s; nothing was changed", r.name(), fixed), r.forTheRest(r.now))
-	case hasTakenFields(fieldManager, r.now, r.then):
+	case apiwrite.HasTakenFields(fieldManager, r.now, r.then):
 		plan.Writes, plan.OnlyManagers = !r.DryRun, true
 	}
 	return plan, nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -50,12 +51,12 @@ func Revert(ctx context.Context, plan *RevertPlan) (RevertResult, error) {
 
 // giveBack gives the fields that we have written their earlier managers. Nothing is owed to an object that is gone.
 func (r *reversion) giveBack(ctx context.Context, now *unstructured.Unstructured) error {
-	err := giveBackFields(ctx, r.client, fieldManager, now, r.then)
+	err := apiwrite.GiveBackFields(ctx, r.client, fieldManager, now, r.then)
 	if err == nil || apierrors.IsNotFound(err) {
 		return nil
 	}
 	err = fmt.Errorf("%s was changed back, but %s still manages its fields, so a server-side apply may fail with a conflict: %w",
-		r.name(), fieldManager, r.concealed(now, err))
+		r.name(), fieldManager, err)
 	return command.WithHint(err, "give them back: %s", r.atRevision("revert"))
 }
 

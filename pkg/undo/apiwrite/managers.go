@@ -1,4 +1,4 @@
-package undo
+package apiwrite
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/dynamic"
 )
 
-// This part of the package gives the fields that we have written back to their earlier field managers.
+// This file gives the fields that we have written back to their earlier field managers.
 //
 // The API server makes a writer the manager of each field that it changes. The next server-side apply by Helm, Argo CD or
 // Flux would then fail with a conflict. No request can change a field in the name of several managers, so a second
@@ -21,9 +21,9 @@ import (
 // tries is how often the update may meet that of a controller, which reacts to our first one.
 const tries = 20
 
-// giveBackFields updates an object, so that the fields of the manager us belong to those who had them in an earlier state.
+// GiveBackFields updates an object, so that the fields of the manager us belong to those who had them in an earlier state.
 // now is the object as it was last read or written.
-func giveBackFields(ctx context.Context, client dynamic.ResourceInterface, us string, now, then *unstructured.Unstructured) error {
+func GiveBackFields(ctx context.Context, client dynamic.ResourceInterface, us string, now, then *unstructured.Unstructured) error {
 	for try := 1; ; try++ {
 		returned, owed := fieldsReturned(us, now, then)
 		if !owed {
@@ -31,7 +31,7 @@ func giveBackFields(ctx context.Context, client dynamic.ResourceInterface, us st
 		}
 		_, err := client.Update(ctx, returned, metav1.UpdateOptions{FieldManager: us})
 		if !apierrors.IsConflict(err) || try == tries {
-			return err
+			return Conceal(err, now, then)
 		}
 		now, err = client.Get(ctx, now.GetName(), metav1.GetOptions{})
 		if err != nil {
@@ -71,8 +71,8 @@ func fieldsReturned(us string, now, then *unstructured.Unstructured) (returned *
 	return returned, true
 }
 
-// hasTakenFields reports whether the manager us has a field that was another's in an earlier state.
-func hasTakenFields(us string, now, then *unstructured.Unstructured) bool {
+// HasTakenFields reports whether the manager us has a field that was another's in an earlier state.
+func HasTakenFields(us string, now, then *unstructured.Unstructured) bool {
 	ours, _ := split(us, now)
 	_, others := split(us, then)
 	return slices.ContainsFunc(others, func(e entry) bool { return len(e.fields().within(ours)) > 0 })

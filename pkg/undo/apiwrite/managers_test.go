@@ -1,4 +1,4 @@
-package undo
+package apiwrite
 
 import (
 	"errors"
@@ -80,7 +80,7 @@ func TestGiveBackAfterAControllersWrite(t *testing.T) {
 			conflicts--
 			return conflicts >= 0, nil, apierrors.NewConflict(secrets.GroupResource(), "db", errors.New("it was modified"))
 		})
-		err := giveBackFields(t.Context(), api.Resource(secrets), "us", managed(t, ours), managed(t, helm))
+		err := GiveBackFields(t.Context(), api.Resource(secrets), "us", managed(t, ours), managed(t, helm))
 		got, _ := api.Resource(secrets).Get(t.Context(), "db", metav1.GetOptions{})
 		if (err == nil) != works || reflect.DeepEqual(got, managed(t, status, helm)) != works {
 			t.Errorf("got %v, %v", got, err)
@@ -91,7 +91,7 @@ func TestGiveBackAfterAControllersWrite(t *testing.T) {
 func TestHasTaken(t *testing.T) {
 	now := managed(t, `helm Apply {"f:a":{}}`, `us Update {"f:b":{}}`)
 	for then, want := range map[string]bool{`helm Apply {"f:b":{}}`: true, `helm Apply {"f:a":{}}`: false, `us Update {"f:b":{}}`: false} {
-		if hasTakenFields("us", now, managed(t, then)) != want {
+		if HasTakenFields("us", now, managed(t, then)) != want {
 			t.Errorf("%s: want %v", then, want)
 		}
 	}
