@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	batchv1 "k8s.io/api/batch/v1"
@@ -31,6 +32,13 @@ type served struct{ *apimeta.DefaultRESTMapper }
 
 func (served) Reset() {}
 
+// createCopies sends objects to an API server that gets no time to change its mind.
+func createCopies(t *testing.T, api API, objects []Object) (Outcome, error) {
+	c := newCopier(api, &Plan{}, func(progress) {})
+	err := c.send(WithLimits(t.Context(), Limits{Passing: time.Nanosecond, Noticed: time.Nanosecond}), objects)
+	return c.outcome(), err
+}
+
 // A webhook without a server behind it refuses some objects, and the others are created.
 func TestCreateRefused(t *testing.T) {
 	c := newCluster(t)
@@ -46,7 +54,7 @@ func TestCreateRefused(t *testing.T) {
 	client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) {
 		return true, nil, apierrors.NewInternalError(errors.New("failed calling webhook"))
 	})
-	done, err := API{Client: client, Mapper: served{mapper}}.createCopies(t.Context(), c.plan(shop).Objects)
+	done, err := createCopies(t, API{Client: client, Mapper: served{mapper}}, c.plan(shop).Objects)
 	if err != nil || done.Written != 2 || len(done.Conflict) != 1 || !strings.Contains(done.Conflict[0].Reason.String(), "failed calling webhook") {
 		t.Errorf("got %+v, %v", done, err)
 	}
@@ -182,7 +190,7 @@ func TestCreateAnew(t *testing.T) {
 		mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: kind}, scope)
 	}
 	client := fake.NewSimpleDynamicClient(scheme.Scheme, volume)
-	done, err := API{Client: client, Mapper: served{mapper}}.createCopies(t.Context(), c.plan(shop).Objects)
+	done, err := createCopies(t, API{Client: client, Mapper: served{mapper}}, c.plan(shop).Objects)
 	if err != nil || done.Written != 2 || len(done.Conflict) != 1 || done.Conflict[0].Kind != "Widget" {
 		t.Fatalf("got %+v, %v", done, err)
 	}
@@ -240,7 +248,7 @@ func TestCreatedClean(t *testing.T) {
 		refused = append(refused, string(text))
 		return true, nil, errors.Join(err, apierrors.NewInvalid(schema.GroupKind{Kind: "Service"}, "web", nil))
 	})
-	done, err := API{Client: client, Mapper: served{mapper}}.createCopies(t.Context(), c.plan(shop).Objects)
+	done, err := createCopies(t, API{Client: client, Mapper: served{mapper}}, c.plan(shop).Objects)
 	if len(refused) == 0 || !strings.Contains(refused[0], "10.96.0.7") {
 		t.Errorf("the Service doesn't ask for its address and its port: %s", refused)
 	}
@@ -267,22 +275,6 @@ func TestCreatedClean(t *testing.T) {
 	}
 }
 
-// An object that someone else has created meanwhile doesn't count as written. One from an earlier try does.
-func TestCreateExisting(t *testing.T) {
-	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
-	c.deleteShop(nil)
-	mapper := apimeta.NewDefaultRESTMapper(nil)
-	mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}, apimeta.RESTScopeRoot)
-	for manager, written := range map[string]int{"helm": 0, fieldManager: 1} {
-		existing := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", ManagedFields: []metav1.ManagedFieldsEntry{{Manager: manager}}}}
-		api := API{Client: fake.NewSimpleDynamicClient(scheme.Scheme, existing), Mapper: served{mapper}}
-		if done, err := api.createCopies(t.Context(), c.plan(shop).Objects); err != nil || done.Written != written || len(done.Conflict) != 1-written {
-			t.Errorf("created by %s: %+v, %v", manager, done, err)
-		}
-	}
-}
-
 // A claim that names no volume would get an empty one, before its own is back.
 func TestClaimKeepsVolumeThatComesBackWithIt(t *testing.T) {
 	target := Several("/registry/", nil)
@@ -299,7 +291,7 @@ func TestClaimKeepsVolumeThatComesBackWithIt(t *testing.T) {
 	}
 	for count, want := range map[int]string{1: "", 2: "disk"} {
 		client := fake.NewSimpleDynamicClient(scheme.Scheme)
-		if done, err := (API{Client: client, Mapper: served{mapper}}).createCopies(t.Context(), objects[:count]); err != nil || done.Written != count {
+		if done, err := createCopies(t, API{Client: client, Mapper: served{mapper}}, objects[:count]); err != nil || done.Written != count {
 			t.Fatalf("got %+v, %v", done, err)
 		}
 		made, err := client.Resource(corev1.SchemeGroupVersion.WithResource(claimType)).Namespace("shop").Get(t.Context(), "data", metav1.GetOptions{})

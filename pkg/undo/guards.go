@@ -6,6 +6,9 @@ import (
 	"time"
 
 	discoveryv1 "k8s.io/api/discovery/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
@@ -27,7 +30,7 @@ func (o *Object) guards() bool {
 }
 
 // awaitServers waits for at most startLimit until those Services of guards that have come back have a ready endpoint.
-func (p *Plan) awaitServers(ctx context.Context, live past.Source, guards []Object) {
+func (p *Plan) awaitServers(ctx context.Context, isServed func(context.Context, registry.Object) bool, guards []Object) {
 	limited, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
 	for _, guard := range guards {
@@ -37,13 +40,13 @@ func (p *Plan) awaitServers(ctx context.Context, live past.Source, guards []Obje
 		}
 		for _, service := range servers(object) {
 			back := slices.ContainsFunc(p.Objects, func(o Object) bool { return o.Object == service })
-			if !back || p.isServed(ctx, live, service) {
+			if !back || isServed(ctx, service) {
 				continue
 			}
 			if limited.Err() == nil {
 				p.announce("waiting up to 30 seconds for a Pod of Service " + service.Namespace + "/" + service.Name + ", before " + guard.String() + " comes back")
 			}
-			for deadline.Sleep(limited, time.Second) == nil && !p.isServed(limited, live, service) {
+			for deadline.Sleep(limited, time.Second) == nil && !isServed(limited, service) {
 				continue
 			}
 			if p.say != nil && limited.Err() != nil && ctx.Err() == nil {
@@ -61,14 +64,28 @@ func (p *Plan) isServed(ctx context.Context, live past.Source, service registry.
 		if err != nil {
 			return false
 		}
-		var slice discoveryv1.EndpointSlice
-		object, err := registry.Decode(kv.Value)
-		if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &slice) != nil || slice.Labels[discoveryv1.LabelServiceName] != service.Name {
-			continue
-		}
-		if slices.ContainsFunc(slice.Endpoints, func(e discoveryv1.Endpoint) bool { return e.Conditions.Ready == nil || *e.Conditions.Ready }) {
+		if slice, err := registry.Decode(kv.Value); err == nil && serves(slice, service) {
 			return true
 		}
 	}
 	return false
+}
+
+// isServed reports whether a Service has a ready endpoint. It also returns true for a user who may not see that, and would wait in vain.
+func (a API) isServed(ctx context.Context, service registry.Object) bool {
+	client := a.Client.Resource(discoveryv1.SchemeGroupVersion.WithResource("endpointslices")).Namespace(service.Namespace)
+	list, err := client.List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + service.Name})
+	if err != nil {
+		return apierrors.IsForbidden(err)
+	}
+	return slices.ContainsFunc(list.Items, func(slice unstructured.Unstructured) bool { return serves(&slice, service) })
+}
+
+// serves reports whether an EndpointSlice has a ready endpoint of a Service.
+func serves(object *unstructured.Unstructured, service registry.Object) bool {
+	var slice discoveryv1.EndpointSlice
+	if runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &slice) != nil || slice.Labels[discoveryv1.LabelServiceName] != service.Name {
+		return false
+	}
+	return slices.ContainsFunc(slice.Endpoints, func(e discoveryv1.Endpoint) bool { return e.Conditions.Ready == nil || *e.Conditions.Ready })
 }

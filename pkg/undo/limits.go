@@ -23,6 +23,10 @@ type Limits struct {
 	Noticed time.Duration
 	// Reacted is how long controllers get to undo a revert, before the object is read again.
 	Reacted time.Duration
+	// Passing is how long a request for a copy is repeated, if it fails in a way that may pass.
+	Passing time.Duration
+	// Webhook is how long a copy waits for a webhook that comes back with it.
+	Webhook time.Duration
 }
 
 type key struct{}
@@ -35,5 +39,9 @@ func WithLimits(ctx context.Context, l Limits) context.Context {
 // limitsOf returns the limits that apply in a context.
 func limitsOf(ctx context.Context) Limits {
 	l, _ := ctx.Value(key{}).(Limits)
-	return Limits{Settle: cmp.Or(l.Settle, 10*time.Second), Stuck: cmp.Or(l.Stuck, 20*time.Second), Grace: cmp.Or(l.Grace, time.Minute), Noticed: cmp.Or(l.Noticed, 5*time.Second), Reacted: cmp.Or(l.Reacted, 3*time.Second)}
+	return Limits{
+		Settle: cmp.Or(l.Settle, 10*time.Second), Stuck: cmp.Or(l.Stuck, 20*time.Second), Grace: cmp.Or(l.Grace, time.Minute),
+		Noticed: cmp.Or(l.Noticed, 5*time.Second), Reacted: cmp.Or(l.Reacted, 3*time.Second),
+		Passing: cmp.Or(l.Passing, 10*time.Second), Webhook: cmp.Or(l.Webhook, 2*time.Minute),
+	}
 }

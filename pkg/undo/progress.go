@@ -41,6 +41,13 @@ func (u *undeleter) report(e progress) {
 	case eventNotReadBack:
 		u.User.Warn(warning.Advisory(warning.Detour, "it is not known whether the API server can read %s: %s", NameSome(e.Objects), etcd.Shorten(e.Err)))
 		u.notice("check that now, because one value that it can't read keeps it from listing the whole type: %s", kubectl("get", e.Objects[0].Object))
+	case eventStatusRefused:
+		u.User.Warn(warning.Advisory(warning.Cost, "the status of %s is empty until a controller writes it: %s", NameSome(e.Objects), etcd.Shorten(e.Err)))
+	case eventStatusFailed:
+		u.User.Warn(warning.Shortfall("the status of %s could not be written back: %s", NameSome(e.Objects), etcd.Shorten(e.Err)))
+	case eventManagersKept:
+		u.User.Warn(warning.Advisory(warning.Next, "%s still manages fields of the new objects, so the next server-side apply may need --force-conflicts: %s",
+			fieldManager, etcd.Shorten(e.Err)))
 	case eventStayed:
 		u.User.Detail("the objects are still there")
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -15,7 +16,7 @@ import (
 )
 
 // rehearsePlan tries the objects of a plan in a server-side dry run, and returns those that the API server refuses. It adds
-// notes to the plan about them, and about those that can't be tried. [API.createCopies] may still succeed with a refused
+// notes to the plan about them, and about those that can't be tried. A [copier] may still succeed with a refused
 // object, if it depends on another object in the plan.
 func (a API) rehearsePlan(ctx context.Context, plan *Plan) (refused []Left, err error) {
 	objects := slices.Clone(plan.Objects)
@@ -27,13 +28,14 @@ func (a API) rehearsePlan(ctx context.Context, plan *Plan) (refused []Left, err 
 		absent[o.Object] = o.stored.Now == nil
 	}
 	var untried []Object
+	failing := map[string]time.Time{}
 	for _, o := range objects {
 		if absent[namespaceOf(o.Object)] || absent[definitionOf(o.Object)] {
 			untried = append(untried, o)
 			continue
 		}
 		var answer *apierrors.StatusError
-		switch err := a.rehearse(ctx, o); {
+		switch err := repeat(ctx, failing, o.ResourceName(), func() error { return a.rehearse(ctx, o) }); {
 		case err == nil, apierrors.IsAlreadyExists(err):
 		case errors.As(err, &answer), meta.IsNoMatchError(err):
 			refused = append(refused, Left{Object: o, Reason: reason.Of(reason.Refused, err.Error())})
@@ -49,12 +51,12 @@ func (a API) rehearsePlan(ctx context.Context, plan *Plan) (refused []Left, err 
 }
 
 func (a API) rehearse(ctx context.Context, o Object) error {
-	if o.meta == nil || o.Resource == "ipaddresses" && o.Group == "" { // createCopies doesn't send these
+	if o.meta == nil || o.Resource == "ipaddresses" && o.Group == "" { // a copier doesn't send these
 		return nil
 	}
 	object, err := registry.Decode(o.stored.Value)
 	if err != nil || finished(object) {
-		return nil //nolint:nilerr // createCopies names these, and goes on with the others
+		return nil //nolint:nilerr // a copier names these, and goes on with the others
 	}
 	client, err := a.resource(object.GroupVersionKind(), object.GetNamespace())
 	if err != nil {

@@ -94,27 +94,17 @@ func (u *undeleter) carryOut(ctx context.Context, result *Result) (err error) {
 
 // bringBack writes the objects and checks them. It fills in what happened.
 func (u *undeleter) bringBack(ctx context.Context, plan *Plan, result *Result) error {
-	servers, err := u.Clients.Servers()
+	writer, err := u.writerFor(plan)
 	if err != nil {
 		return err
 	}
-	run := &writeRun{
-		Target: plan.Target, Etcd: u.Etcd, Waited: u.held, Plan: plan,
-		Mode: u.mode, Core: u.core, API: u.Clients.API, Servers: servers, Early: u.Early, Report: u.report, Log: u.Log,
-	}
 	u.User.Step("bringing the objects back")
-	if u.APIServer != nil {
-		return u.copyBack(ctx, run, result)
-	}
-	outcome, err := run.Write(ctx)
-	if err != nil {
+	if err := writer.Write(ctx); err != nil {
 		return u.explainWrite(ctx, err)
 	}
 	u.written, u.incomplete = true, true // until the check shows otherwise
-	planned := *plan                     // the check changes its objects
-	err = run.Check(ctx, u.Check, u.Clients.Metadata)
-	planned.Left = plan.Left
-	result.Plan, result.Outcome = &planned, &outcome
+	err = writer.Check(ctx)
+	result.Plan, result.Outcome = plan, new(writer.Outcome())
 	if harm, ok := errors.AsType[*harmError](err); ok {
 		return u.explainHarm(ctx, harm)
 	}
@@ -124,6 +114,33 @@ func (u *undeleter) bringBack(ctx context.Context, plan *Plan, result *Result) e
 		return u.explainUnchecked(err)
 	}
 	return nil
+}
+
+// writerFor returns the writer of the undelete's mode.
+func (u *undeleter) writerFor(plan *Plan) (planWriter, error) {
+	servers, err := u.Clients.Servers()
+	if err != nil {
+		return nil, err
+	}
+	if u.mode == modeThroughAPI {
+		return u.newAPIWriter(plan, servers)
+	}
+	return &etcdWriter{
+		Target: plan.Target, Etcd: u.Etcd, Waited: u.held, Plan: plan, Mode: u.mode,
+		Core: u.core, API: u.Clients.API, Metadata: u.Clients.Metadata, Servers: servers,
+		Period: u.Check, Early: u.Early, Report: u.report, Log: u.Log,
+	}, nil
+}
+
+// Back returns how many of the deleted objects exist again as they were. Controllers may have created some of them during the write.
+func (r Result) Back() int {
+	count := r.Outcome.Written - len(r.DeletedAgain)
+	for _, left := range r.Outcome.Conflict {
+		if left.Reason.Code == reason.ExistsAgain {
+			count++
+		}
+	}
+	return max(count, 0)
 }
 
 // explainUnchecked adds the next step to the error of a check.
@@ -174,7 +191,7 @@ func (u *undeleter) explainDeletedAgain(objects []Object) error {
 		hints = append(hints, u.ownersHint())
 	}
 	first := restartCollector
-	if u.APIServer != nil { // the garbage collector has nothing against new UIDs
+	if u.mode == modeThroughAPI { // the garbage collector has nothing against new UIDs
 		first = "pause what deletes them"
 	}
 	hints = append(hints, command.Textf("unless they were deleted on purpose, %s; then run this again: %s", first, u.same()))

@@ -16,12 +16,15 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
-// merge adds the objects of a later plan, so that [Plan.missingOnServer] checks them too, and those that it finds still being deleted
-// or lost with an encrypted owner.
+// merge adds the objects of a later plan, so that [Plan.missingOnServer] checks them too. It also adds those that the later plan finds
+// still being deleted, lost with an encrypted owner, or replaced by another object since they were written.
 func (p *Plan) merge(other *Plan) {
+	written := namesOf(p.Objects)
 	for _, left := range other.Left {
 		isKnown := func(known Left) bool { return known.Object.Object == left.Object.Object }
-		if (left.Reason.IsTerminating() || left.Reason.Code == reason.EncryptedOwner) && !slices.ContainsFunc(p.Left, isKnown) {
+		replaced := left.Reason.Code == reason.Replaced && written[left.Object.Object] && !left.holdsData() // the check itself finds those
+		lost := left.Reason.IsTerminating() || left.Reason.Code == reason.EncryptedOwner
+		if (lost || replaced) && !slices.ContainsFunc(p.Left, isKnown) {
 			p.Left = append(p.Left, left)
 		}
 	}

@@ -8,12 +8,11 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/metadata"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // writeMode is how the objects come back.
@@ -29,27 +28,41 @@ const (
 	modeThroughAPI
 )
 
-// writeRun brings back the objects of a plan. Call Write, and then Check.
-type writeRun struct {
+// planWriter carries out a plan. Call Write, and then Check.
+type planWriter interface {
+	// Write brings the objects back. A [writeError] means that some of them may be back.
+	Write(ctx context.Context) error
+	// Check makes sure that the objects stay, and returns a [deletedError] for those that don't. It adds to the plan what it finds
+	// missing too. If ctx ends, the check ends without an error.
+	Check(ctx context.Context) error
+	// Outcome returns what became of the objects so far.
+	Outcome() Outcome
+}
+
+// etcdWriter writes the objects of a plan to etcd, with their UIDs. Only those that need a new UID go through the API server.
+type etcdWriter struct {
 	Target Target
 	Etcd   Etcd
 	Waited *heldDeletion // nil unless there was a wait
 	Plan   *Plan
-	Mode   writeMode
+	Mode   writeMode // modeEtcdOnly or modeDirect
 
-	Core    coreclient.CoreV1Interface // needed only for modeDirect
-	API     func() (API, error)        // not called for modeEtcdOnly
-	Servers Servers
-	// Early lets the check end as soon as the garbage collector can delete none of the objects.
-	Early bool
+	// These are used only in modeDirect.
+	Core     coreclient.CoreV1Interface
+	API      func() (API, error)
+	Metadata func() (metadata.Interface, meta.RESTMapper, error)
+	Servers  Servers
+
+	// Period is how long the check lasts. Early lets it end as soon as the garbage collector can delete none of the objects.
+	Period time.Duration
+	Early  bool
 
 	Report func(progress)
 	Log    *slog.Logger
 
-	latest      *Plan // the last plan of the check; nil before the first
-	conflicts   []Left
-	dropsUnseen bool          // see [API]
-	garbage     []*garbageMap // gone once the collector can delete no more of the objects; nil if unknown
+	latest  *Plan // the last plan of the check; nil before the first
+	done    Outcome
+	garbage []*garbageMap // gone once the collector can delete no more of the objects; nil if unknown
 }
 
 // writeError means that only some of the objects may be back. Another run brings back the rest.
@@ -60,39 +73,30 @@ func (e *writeError) Unwrap() error { return e.Err }
 
 // Write brings the objects back, and gives protected volumes their reclaim policy again. It takes back what the API server
 // then can't read, also after an error or an interrupt.
-func (r *writeRun) Write(ctx context.Context) (Outcome, error) {
-	if r.Mode != modeThroughAPI {
-		if err := r.Plan.cancelDeletions(ctx, r.Etcd); err != nil {
-			return Outcome{}, &writeError{err}
-		}
+func (r *etcdWriter) Write(ctx context.Context) error {
+	if err := r.Plan.cancelDeletions(ctx, r.Etcd); err != nil {
+		return &writeError{err}
 	}
 	if r.Mode == modeDirect {
 		if r.Servers == nil {
 			r.Servers = Servers{}
 		}
 		if err := r.Plan.awaitKubelets(ctx, r.Etcd); err != nil {
-			return Outcome{}, err
+			return err
 		}
 	}
 	if r.Mode == modeDirect && r.Plan.Checked > 0 {
 		r.Report(progress{Kind: eventForgetting})
 		if err := r.forget(ctx); ctx.Err() != nil {
-			return Outcome{}, ctx.Err()
+			return ctx.Err()
 		} else if err != nil {
 			r.Report(progress{Kind: eventNotForgotten, Err: err})
 		}
 	}
-	done, err := r.write(ctx, orderOf(r.Plan, r.Mode))
-	unreadable := false
-	if r.Mode != modeThroughAPI {
-		var readErr error
-		unreadable, readErr = r.readBack(ctx, &done)
-		err = errors.Join(readErr, err)
-	}
+	unreadable, err := r.write(ctx)
 	if err != nil {
-		return done, &writeError{err}
+		return &writeError{err}
 	}
-	r.conflicts = done.Conflict
 	if r.Mode == modeDirect {
 		r.Plan.recordEvent(ctx, r.Core, r.Log)
 		if err := r.litter(ctx); err != nil && r.Plan.collectable() > 0 {
@@ -100,18 +104,21 @@ func (r *writeRun) Write(ctx context.Context) (Outcome, error) {
 		}
 	}
 	if !unreadable { // otherwise a claim may lack its owner, and be deleted again
-		r.release(ctx)
+		releaseVolumes(ctx, r.Waited, r.Log)
 	}
-	return done, nil
+	return nil
 }
 
-// release gives protected volumes their reclaim policy again. The caller names those that stay retained.
-func (r *writeRun) release(ctx context.Context) {
-	if r.Waited == nil {
+// Outcome implements planWriter.
+func (r *etcdWriter) Outcome() Outcome { return r.done }
+
+// releaseVolumes gives protected volumes their reclaim policy again. The caller names those that stay retained. waited may be nil.
+func releaseVolumes(ctx context.Context, waited *heldDeletion, log *slog.Logger) {
+	if waited == nil {
 		return
 	}
-	if err := r.Waited.Release(ctx); err != nil {
-		r.Log.Info("a volume keeps the policy Retain", "because", err)
+	if err := waited.Release(ctx); err != nil {
+		log.Info("a volume keeps the policy Retain", "because", err)
 	}
 }
 
@@ -123,7 +130,7 @@ const (
 )
 
 // forget waits until the garbage collector has forgotten the deleted owners.
-func (r *writeRun) forget(ctx context.Context) error {
+func (r *etcdWriter) forget(ctx context.Context) error {
 	asking, cancel := context.WithTimeout(ctx, garbageLimit)
 	defer cancel()
 	for try := 1; ; try++ {
@@ -139,7 +146,7 @@ func (r *writeRun) forget(ctx context.Context) error {
 
 // litter creates the garbage for the check. The collector may have found an owner missing until the write, and check its
 // objects at any later time, for example when a Pod is relabeled.
-func (r *writeRun) litter(ctx context.Context) error {
+func (r *etcdWriter) litter(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, garbageLimit)
 	defer cancel()
 	r.garbage = nil
@@ -157,81 +164,37 @@ func (r *writeRun) litter(ctx context.Context) error {
 	return err
 }
 
-// order is the order of the writes.
-type order struct {
-	before  []Object // are created through the API server
-	toEtcd  bool     // then the plan's Objects are written to etcd
-	after   []Object // are created through the API server
-	skipped []Left   // need an API server, and there is none
-}
-
-// orderOf returns the order of a plan's writes. Of the objects that need a new UID, namespaces and definitions come
-// first, because the others can't exist without them.
-func orderOf(plan *Plan, mode writeMode) order {
-	var first, last []Object
-	for _, left := range plan.NewUID {
-		if left.holdsOthers() {
-			first = append(first, left.Object)
-		} else {
-			last = append(last, left.Object)
-		}
+// write writes the objects, and reports whether the API server could not read some. Of those that need a new UID, namespaces and
+// definitions come first, because the others can't exist without them. The rest comes last, because it may wait for a webhook.
+func (r *etcdWriter) write(ctx context.Context) (unreadable bool, err error) {
+	first, last := r.Plan.copies()
+	if r.Mode == modeEtcdOnly {
+		first, last, r.done.Conflict = nil, nil, slices.Clone(r.Plan.NewUID)
 	}
-	switch mode {
-	case modeThroughAPI: // all at once, so that dependents get the new UIDs of their owners
-		return order{before: slices.Concat(first, plan.Objects, last)}
-	case modeEtcdOnly:
-		return order{toEtcd: true, skipped: slices.Clone(plan.NewUID)}
+	if err := r.create(ctx, first); err != nil {
+		return false, err
 	}
-	return order{before: first, toEtcd: true, after: last}
-}
-
-func (r *writeRun) write(ctx context.Context, o order) (Outcome, error) {
-	done := Outcome{Conflict: o.skipped}
-	add := func(part Outcome, err error) error {
-		done.Written += part.Written
-		done.Conflict = append(done.Conflict, part.Conflict...)
-		done.Took += part.Took
-		return err
+	written, writeErr := r.Plan.writeToEtcd(ctx, r.Etcd, r.Servers)
+	r.done.add(written)
+	unreadable, err = r.readBack(ctx)
+	if err := errors.Join(err, writeErr); err != nil {
+		return unreadable, err
 	}
-	err := add(r.create(ctx, o.before))
-	if err == nil && o.toEtcd {
-		err = add(r.Plan.writeToEtcd(ctx, r.Etcd, r.Servers))
-	}
-	if err == nil {
-		err = add(r.create(ctx, o.after))
-	}
-	return done, err
+	return unreadable, r.create(ctx, last)
 }
 
 // create creates objects through the API server.
-func (r *writeRun) create(ctx context.Context, objects []Object) (done Outcome, err error) {
+func (r *etcdWriter) create(ctx context.Context, objects []Object) error {
 	if len(objects) == 0 {
-		return done, nil
+		return nil
 	}
 	api, err := r.API()
 	if err != nil {
-		return done, err
-	}
-	api.Servers, api.dropsUnseen = r.Servers, r.dropsUnseen
-	err = retry(ctx, r.Plan.say, func() (err error) {
-		done, err = api.createCopies(ctx, objects)
 		return err
-	})
-	if err == nil {
-		r.giveBack(ctx, api, objects, done)
 	}
-	return done, err
-}
-
-// giveBack gives the fields of the copies that were made their earlier managers. The objects are complete without that.
-func (r *writeRun) giveBack(ctx context.Context, api API, objects []Object, done Outcome) {
-	left := map[registry.Object]bool{}
-	for _, l := range done.Conflict {
-		left[l.Object.Object] = true
-	}
-	made := slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return left[o.Object] })
-	if err := api.giveBackAll(ctx, made); err != nil && r.Plan.say != nil {
-		r.Plan.say(warning.AdvisoryLine(warning.Next, "%s still manages fields of the new objects, so the next server-side apply may need --force-conflicts: %s",
-			fieldManager, etcd.Shorten(err)))
-	}
+	api.Servers = r.Servers
+	c := newCopier(api, r.Plan, r.Report)
+	err = c.send(ctx, withRecordsLast(objects))
+	r.done.add(c.outcome())
+	return err
 }

@@ -24,25 +24,21 @@ type deletedError struct{ Objects []Object }
 
 func (e *deletedError) Error() string { return etcd.Count(len(e.Objects), "object") + " deleted again" }
 
-// Check makes sure that the API server shows the objects for the duration of wait, and longer while the garbage
-// collector is busy: until it has caught up, it may delete objects whose owners are back. Those are brought back again,
-// and so are objects that it had not yet deleted when the first plan was made. If ctx ends, the check ends without an
-// error.
-//
-// connect is called only in modeDirect. In modeEtcdOnly it looks into etcd, and copies are not checked. In any mode, the
-// plan's Objects are afterwards those that were written.
-func (r *writeRun) Check(ctx context.Context, period time.Duration, connect func() (metadata.Interface, meta.RESTMapper, error)) error {
-	r.Plan.Objects = slices.DeleteFunc(slices.Clone(r.Plan.Objects), func(o Object) bool {
-		return slices.ContainsFunc(r.conflicts, func(left Left) bool { return left.Object.Object == o.Object })
-	})
-	if r.Mode == modeThroughAPI || period <= 0 || len(r.Plan.Objects) == 0 {
+// Check makes sure that the API server shows the objects for the Period, and longer while the garbage collector is busy: until it
+// has caught up, it may delete objects whose owners are back. Those are brought back again, and so are objects that it had not
+// yet deleted when the first plan was made. In modeEtcdOnly it looks into etcd.
+func (r *etcdWriter) Check(ctx context.Context) error {
+	planned, conflicts := r.Plan.Objects, namesOf(ObjectsOf(r.done.Conflict))
+	defer func() { r.Plan.Objects = planned }() // meanwhile, they are those that were written
+	r.Plan.Objects = slices.DeleteFunc(slices.Clone(planned), func(o Object) bool { return conflicts[o.Object] })
+	if r.Period <= 0 || len(r.Plan.Objects) == 0 {
 		return nil
 	}
 	w := watch{plan: r.Plan, target: r.Target, report: r.Report, writeAgain: r.writeAgain}
 	w.early = r.Early && (r.garbage != nil || r.Plan.collectable() == 0)
 	w.missing = func(ctx context.Context) ([]Object, error) { return r.Plan.missingIn(ctx, r.Etcd) }
 	if r.Mode == modeDirect {
-		client, mapper, err := connect()
+		client, mapper, err := r.Metadata()
 		if err != nil {
 			return err
 		}
@@ -51,11 +47,11 @@ func (r *writeRun) Check(ctx context.Context, period time.Duration, connect func
 	if r.garbage != nil {
 		w.caughtUp = r.caughtUp
 	}
-	return w.run(ctx, period)
+	return w.run(ctx, r.Period)
 }
 
 // missingOnServer returns a look for missing objects. It uses etcd once the API server has failed to list them.
-func (r *writeRun) missingOnServer(client metadata.Interface, mapper meta.RESTMapper) func(context.Context) ([]Object, error) {
+func (r *etcdWriter) missingOnServer(client metadata.Interface, mapper meta.RESTMapper) func(context.Context) ([]Object, error) {
 	lists := true
 	return func(ctx context.Context) ([]Object, error) {
 		if r.garbage == nil && r.Plan.collectable() > 0 {
@@ -68,7 +64,7 @@ func (r *writeRun) missingOnServer(client metadata.Interface, mapper meta.RESTMa
 			if lists = err == nil; lists || ctx.Err() != nil {
 				return missing, err
 			}
-			if unreadable, readErr := r.readBack(ctx, &Outcome{}); unreadable { // it may not have answered after the write
+			if unreadable, readErr := r.readBack(ctx); unreadable { // it may not have answered after the write
 				return nil, cmp.Or(readErr, err)
 			}
 			r.Report(progress{Kind: eventCheckedInEtcd, Err: err})
@@ -78,7 +74,7 @@ func (r *writeRun) missingOnServer(client metadata.Interface, mapper meta.RESTMa
 }
 
 // caughtUp reports whether all garbage is gone.
-func (r *writeRun) caughtUp(ctx context.Context) (bool, error) {
+func (r *etcdWriter) caughtUp(ctx context.Context) (bool, error) {
 	for _, garbage := range r.garbage {
 		if gone, err := garbage.Gone(ctx); !gone {
 			return false, err
@@ -169,14 +165,17 @@ func (w *watch) collectorBusy(ctx context.Context) bool {
 
 // writeAgain brings back what the garbage collector has deleted in the meantime, and reports whether there was
 // anything.
-func (r *writeRun) writeAgain(ctx context.Context) (bool, error) {
+func (r *etcdWriter) writeAgain(ctx context.Context) (bool, error) {
 	again, err := cmp.Or(r.latest, r.Plan).replanWith(ctx, keptObjects{}, r.Etcd)
 	if err != nil {
 		return false, err
 	}
 	r.latest = again
 	again.keepOnlyCollected()
-	if r.Plan.merge(again); len(again.Objects) == 0 {
+	before := len(r.Plan.Objects)
+	r.Plan.merge(again)
+	r.done.Written += len(r.Plan.Objects) - before // the collector had not deleted these when the plan was made
+	if len(again.Objects) == 0 {
 		return false, nil
 	}
 	r.Report(progress{Kind: eventCollected, Objects: again.Objects})

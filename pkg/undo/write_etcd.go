@@ -49,6 +49,10 @@ type Outcome struct {
 	Took     time.Duration `json:"-"`
 }
 
+func (d *Outcome) add(part Outcome) {
+	d.Written, d.Conflict, d.Took = d.Written+part.Written, append(d.Conflict, part.Conflict...), d.Took+part.Took
+}
+
 // writeToEtcd writes the objects back. It never overwrites an existing object. If it is interrupted, run the same plan or a new
 // one to write the rest. It writes custom resources only when all servers serve them.
 func (p *Plan) writeToEtcd(ctx context.Context, client Etcd, servers Servers) (Outcome, error) {
@@ -65,7 +69,7 @@ func (p *Plan) writeToEtcd(ctx context.Context, client Etcd, servers Servers) (O
 			}
 		}
 		if servers != nil && rest[0].guards() { // without API servers, it is not known that anything starts Pods
-			p.awaitServers(ctx, client, rest[:size])
+			p.awaitServers(ctx, func(ctx context.Context, service registry.Object) bool { return p.isServed(ctx, client, service) }, rest[:size])
 		}
 		p.announce("writing " + etcd.Count(len(p.Objects), "object") + " to etcd")
 		before := done

@@ -1,6 +1,6 @@
 package undo
 
-// progress is something that a user should hear of while a [writeRun] goes on.
+// progress is something that a user should hear of while a [planWriter] works.
 type progress struct {
 	Kind    progressKind
 	Err     error
@@ -36,4 +36,10 @@ const (
 	eventCopying
 	// eventNotReadBack: because of Err, it is not known whether the API server can read Objects.
 	eventNotReadBack
+	// eventStatusRefused: the copies of Objects have no status, because the API server doesn't allow it: Err.
+	eventStatusRefused
+	// eventStatusFailed: the copies of Objects have no status, because the requests kept failing: Err.
+	eventStatusFailed
+	// eventManagersKept: because of Err, some fields of the copies don't have their earlier managers.
+	eventManagersKept
 )

@@ -38,7 +38,7 @@ var errUnreadable = errors.New("the API server can't read it")
 
 // findUnreadable returns the plan's encrypted objects that the API server is proven not to read, before anything is written. Only
 // the API server knows its keys, so it is asked for each at a revision at which the running etcd still has that value.
-// What can't be proven in this way is left to [writeRun.Write].
+// What can't be proven in this way is left to [etcdWriter.Write].
 func findUnreadable(ctx context.Context, api API, live past.Source, plan *Plan) []Object {
 	objects := slices.DeleteFunc(slices.Clone(plan.Objects), func(o Object) bool { return !isEncrypted(o) })
 	if len(objects) == 0 {

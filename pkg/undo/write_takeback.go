@@ -35,16 +35,16 @@ func (e *harmError) Error() string {
 func (e *harmError) Unwrap() error { return e.Err }
 
 // readBack reads the written objects through the API server, and removes those that it can't read: one such value keeps it
-// from listing the whole type. They move from the plan's Objects to its Left, and done no longer counts them. It
+// from listing the whole type. They move from the plan's Objects to its Left, and the outcome no longer counts them. It
 // reports whether there were any.
-func (r *writeRun) readBack(ctx context.Context, done *Outcome) (found bool, err error) {
+func (r *etcdWriter) readBack(ctx context.Context) (found bool, err error) {
 	parent := ctx
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
 	defer cancel()
 	defer context.AfterFunc(parent, func() { time.AfterFunc(afterInterrupt, cancel) })()
 
 	written := slices.DeleteFunc(slices.Clone(r.Plan.Objects), func(o Object) bool {
-		return slices.ContainsFunc(done.Conflict, func(left Left) bool { return left.Object.Object == o.Object })
+		return slices.ContainsFunc(r.done.Conflict, func(left Left) bool { return left.Object.Object == o.Object })
 	})
 	unreadable, why := r.findUnreadable(ctx, written)
 	if len(unreadable) == 0 {
@@ -81,14 +81,13 @@ func (r *writeRun) readBack(ctx context.Context, done *Outcome) (found bool, err
 	if len(copies) > 0 {
 		r.Report(progress{Kind: eventCopying, Objects: copies})
 	}
-	made, err := r.create(parent, copies)
-	done.Written, done.Conflict = done.Written-len(left)+made.Written, append(done.Conflict, made.Conflict...)
-	return true, err
+	r.done.Written -= len(left)
+	return true, r.create(parent, copies)
 }
 
 // findUnreadable returns the objects that the API server can't read, and its error for the first. It reports those for which
 // that is not known, if there is a reason to doubt.
-func (r *writeRun) findUnreadable(ctx context.Context, objects []Object) (unreadable []Object, why error) {
+func (r *etcdWriter) findUnreadable(ctx context.Context, objects []Object) (unreadable []Object, why error) {
 	var failures map[registry.Object]error
 	unasked := errors.New("no API server is used")
 	if r.Mode == modeDirect {
@@ -149,7 +148,7 @@ func namesOf(objects []Object) map[registry.Object]bool {
 
 // takeBack removes the objects that are still as this run has written them, and returns those. It ends when it has seen the
 // result.
-func (r *writeRun) takeBack(ctx context.Context, objects []Object) (removed []Object, err error) {
+func (r *etcdWriter) takeBack(ctx context.Context, objects []Object) (removed []Object, err error) {
 	planned := r.Plan.kept.Seen
 	own, tried := objects, map[string]bool{}
 	for try := 1; try <= removeTries; try++ {

@@ -25,41 +25,10 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
 )
 
-func TestOrderOfTheModes(t *testing.T) {
-	object := func(resource string) Object {
-		return Object{Object: registry.Object{Resource: resource}}
-	}
-	resources := func(objects []Object) (names []string) {
-		for _, o := range objects {
-			names = append(names, o.Resource)
-		}
-		return names
-	}
-	plan := &Plan{
-		Objects: []Object{object("deployments"), object("pods")},
-		NewUID:  []Left{{Object: object("services")}, {Object: object("namespaces")}},
-	}
-	for _, test := range []struct {
-		mode          writeMode
-		before, after []string
-		toEtcd        bool
-		skipped       int
-	}{
-		{mode: modeDirect, before: []string{"namespaces"}, toEtcd: true, after: []string{"services"}},
-		{mode: modeEtcdOnly, toEtcd: true, skipped: 2},
-		{mode: modeThroughAPI, before: []string{"namespaces", "deployments", "pods", "services"}},
-	} {
-		o := orderOf(plan, test.mode)
-		if !slices.Equal(resources(o.before), test.before) || o.toEtcd != test.toEtcd || !slices.Equal(resources(o.after), test.after) || len(o.skipped) != test.skipped {
-			t.Errorf("mode %d: %+v", test.mode, o)
-		}
-	}
-}
-
 const configMaps = "/registry/configmaps/shop/"
 
 // deletedShop starts an etcd in which the namespace shop was deleted with three ConfigMaps, and plans to bring it back.
-func deletedShop(t *testing.T) (*writeRun, *clientv3.Client) {
+func deletedShop(t *testing.T) (*etcdWriter, *clientv3.Client) {
 	t.Helper()
 	member := etcdtest.Start(t, 1, etcdtest.Options{Plain: true}).Open(0)
 	live := past.Live{Client: member}
@@ -75,7 +44,7 @@ func deletedShop(t *testing.T) (*writeRun, *clientv3.Client) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &writeRun{Target: shop, Etcd: live, Report: func(progress) {}, Log: slog.New(slog.DiscardHandler)}
+	r := &etcdWriter{Target: shop, Etcd: live, Report: func(progress) {}, Log: slog.New(slog.DiscardHandler)}
 	r.API = func() (API, error) { return API{}, errForbidden }
 	r.Plan, err = planFrom(t.Context(), live, shop, 0)
 	if err != nil {
@@ -126,7 +95,9 @@ func TestWriteAndTheCollector(t *testing.T) {
 			return true, object, test.err // it is not stored, as if it was collected at once
 		})
 		r.Mode, r.Plan.Checked, r.Core, r.Report = test.mode, test.checked, client.CoreV1(), func(e progress) { events = append(events, e.Kind) }
-		done, err := r.Write(t.Context())
+		r.done = Outcome{}
+		err := r.Write(t.Context())
+		done := r.Outcome()
 		if err != nil || done.Written != 4 || !slices.Equal(litter, test.litter) || !slices.Equal(events, test.events) {
 			t.Errorf("%s: %+v, %v, ConfigMaps %q, events %v", test.name, done, err, litter, events)
 		}
@@ -137,7 +108,7 @@ func TestWriteStopsAtAnError(t *testing.T) {
 	t.Parallel()
 	r, raw := deletedShop(t)
 	r.Mode, r.Plan.NewUID = modeDirect, []Left{{Object: Object{Object: shop.Object}}}
-	_, err := r.Write(t.Context())
+	err := r.Write(t.Context())
 	if _, ok := errors.AsType[*writeError](err); !ok || !errors.Is(err, errForbidden) {
 		t.Errorf("got %v", err)
 	}
@@ -159,11 +130,10 @@ func TestWhatIsChecked(t *testing.T) {
 		{modeDirect, time.Minute, []Left{{Object: a}}, errConnects},
 		{modeDirect, time.Minute, []Left{{Object: a}, {Object: b}}, nil},
 		{modeDirect, 0, nil, nil},
-		{modeThroughAPI, time.Minute, nil, nil},
 	} {
-		r := &writeRun{Plan: &Plan{Objects: []Object{a, b}}, Mode: test.mode, conflicts: test.conflicts}
-		err := r.Check(t.Context(), test.wait, func() (metadata.Interface, meta.RESTMapper, error) { return nil, nil, errConnects })
-		if !errors.Is(err, test.want) || len(r.Plan.Objects) != 2-len(test.conflicts) {
+		r := &etcdWriter{Plan: &Plan{Objects: []Object{a, b}}, Mode: test.mode, Period: test.wait, done: Outcome{Conflict: test.conflicts}}
+		r.Metadata = func() (metadata.Interface, meta.RESTMapper, error) { return nil, nil, errConnects }
+		if err := r.Check(t.Context()); !errors.Is(err, test.want) || len(r.Plan.Objects) != 2 {
 			t.Errorf("%+v: %v, with the objects %v", test, err, r.Plan.Objects)
 		}
 	}
@@ -173,12 +143,13 @@ func TestWhatIsChecked(t *testing.T) {
 func TestCheckInEtcd(t *testing.T) {
 	t.Parallel()
 	r, raw := deletedShop(t)
-	_, writeErr := r.Write(t.Context())
+	writeErr := r.Write(t.Context())
 	_, deleteErr := raw.Delete(t.Context(), configMaps+"lost-by-hand")
 	if err := errors.Join(writeErr, deleteErr); err != nil {
 		t.Fatal(err)
 	}
-	err := r.Check(t.Context(), time.Millisecond, nil)
+	r.Period = time.Millisecond
+	err := r.Check(t.Context())
 	if deleted, ok := errors.AsType[*deletedError](err); !ok || len(deleted.Objects) != 1 {
 		t.Errorf("got %v", err)
 	}
@@ -190,7 +161,7 @@ func TestCollectedAfterCompaction(t *testing.T) {
 	r, raw := deletedShop(t)
 	ctx := t.Context()
 	_, compactErr := raw.Compact(ctx, r.Plan.Revision+1, clientv3.WithCompactPhysical())
-	_, writeErr := r.Write(ctx)
+	writeErr := r.Write(ctx)
 	_, deleteErr := raw.Delete(ctx, configMaps+"lost", clientv3.WithPrefix())
 	if err := errors.Join(compactErr, writeErr, deleteErr); err != nil {
 		t.Fatal(err)

@@ -55,8 +55,8 @@ func viewCautions(s *render.Screen, plan *undo.Plan, meanwhile string) {
 		s.Finding(render.Warn, "", strings.Join(c.OtherEtcds, ", ")+" are in another etcd, and don't come back with this command")
 	}
 	if plan.ByAPIServer {
-		s.Finding(render.Warn, "", "these are copies with new UIDs and an empty status, made through admission; "+
-			"owner references are updated, but what else knows the old UIDs is not")
+		s.Finding(render.Warn, "", "these are copies with new UIDs, made through admission; owner references are updated, but what else knows "+
+			"the old UIDs is not; only custom resources keep their status, if you may write it")
 	}
 	if c.PastAdmission {
 		s.Finding(render.Warn, "", "this writes directly to etcd, past admission webhooks and the audit log")
@@ -86,10 +86,11 @@ func viewUndeleted(s *render.Screen, done undo.Result) {
 	named := map[registry.Object]bool{}
 	var alone, missing []string
 	for _, left := range done.Outcome.Conflict {
-		if done.Plan.ByAPIServer && left.IsMadeAgain() && !s.Wide { // it is as good as a copy, such as a Deployment's new ReplicaSet
+		asGood := left.IsMadeAgain() && !s.Wide // such as a Deployment's new ReplicaSet
+		if asGood || left.Reason.IsNotCreated() {
 			continue
 		}
-		alone = append(alone, left.String()+" was left alone: "+left.Reason.String())
+		alone = append(alone, left.String()+" was left alone: "+left.Reason.String()+differences(left))
 		named[left.Object.Object] = true
 	}
 	for _, left := range done.Missing {
@@ -120,7 +121,7 @@ func viewUndeleted(s *render.Screen, done undo.Result) {
 	}
 	tones := map[undo.Verdict]render.Tone{undo.OK: render.Good, undo.Incomplete: render.Bad, undo.NotChecked: render.Warn}
 	s.Result(tones[done.Verdict], string(done.Verdict),
-		fmt.Sprintf("%s: %s in %s", back, s.Count(int64(done.Outcome.Written), "object"), render.Duration(done.Outcome.Took)))
+		fmt.Sprintf("%s: %s in %s", back, s.Count(int64(done.Back()), "object"), render.Duration(done.Outcome.Took)))
 }
 
 // stateOf says which state of its target a plan brings back.
@@ -214,14 +215,23 @@ func nameAll(objects []undo.Object) string {
 	return strings.Join(names, ", ")
 }
 
-// details returns the end of the reason for an object that another one has replaced. It names no values.
-func details(left undo.Left) (text string) {
+// differences names the fields in which an object differs from the one that has replaced it. It names no values.
+func differences(left undo.Left) (text string) {
 	if len(left.Differs) == 0 {
 		return ""
 	}
 	text = ": " + strings.Join(left.Differs[:min(len(left.Differs), undo.FewNames)], ", ")
 	if more := len(left.Differs) - undo.FewNames; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
+
+// details returns the end of the reason for an object that another one has replaced.
+func details(left undo.Left) string {
+	text := differences(left)
+	if text == "" {
+		return ""
 	}
 	if left.Volume != "" {
 		return text + "; the old data is on the volume " + left.Volume

@@ -40,6 +40,24 @@ func (d *deletion) release() release {
 	return release{d.meta.Annotations["meta.helm.sh/release-namespace"], d.meta.Annotations["meta.helm.sh/release-name"]}
 }
 
+// RecordOf returns the release of a record as NAMESPACE/NAME, and its version. For other objects, it returns "" and 0.
+func RecordOf(o registry.Object) (name string, version int) {
+	r, version := recordOf(o)
+	if version <= 0 {
+		return "", 0
+	}
+	return r.namespace + "/" + r.name, version
+}
+
+// InstalledBy returns the release that has installed an object, as NAMESPACE/NAME. It returns "" if there is none, or if meta is nil.
+func InstalledBy(meta *metav1.PartialObjectMetadata) string {
+	r := (&deletion{meta: meta}).release()
+	if r.name == "" {
+		return ""
+	}
+	return r.namespace + "/" + r.name
+}
+
 // findReleases tells the records that Helm has pruned from those of an uninstall. That begins when Helm marks the newest
 // record as "uninstalling" (Uninstall.Run in its pkg/action), and with that mark the release could not be upgraded.
 func (l *Log) findReleases(ctx context.Context) error {

@@ -3,7 +3,10 @@
 // Programs decide by a reason's [Code]. Its text is only for people, and for the JSON output.
 package reason
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Code is a kind of reason. The zero Code means that there is none.
 type Code int
@@ -63,7 +66,9 @@ const (
 	ClaimGone
 	AccountReplaced
 	OpenShift
-	Refused // by the API server, which may accept it later
+	Refused           // by the API server, which may accept it later
+	NeedsMissing      // its owner, its namespace or its definition could not be created
+	ReleaseIncomplete // a record of Helm, if an object of its release could not be created
 )
 
 // The stored value can't be read, by this program or by the API server.
@@ -141,6 +146,8 @@ var texts = map[Code]string{
 	AccountReplaced:   "its ServiceAccount {1} is another one now, so Kubernetes would delete it again",
 	OpenShift:         "only Kubernetes' own objects can be brought back, not those of OpenShift's API server: create it again",
 	Refused:           "{1}",
+	NeedsMissing:      "it needs {1}, and comes back with that",
+	ReleaseIncomplete: "its Helm release is not complete without {1}, and it comes back with that",
 
 	Undecodable:      "its value can't be read: {1}",
 	Encrypted:        "its value is encrypted",
@@ -187,6 +194,19 @@ func (r Reason) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 // IsTerminating reports whether the object can come back once its deletion has ended.
 func (r Reason) IsTerminating() bool {
 	return r.Code == Terminating || r.Code == TerminatingHeld || r.Code == TerminatingEncrypted
+}
+
+// HasSuccessor reports whether another object has the name.
+func (r Reason) HasSuccessor() bool {
+	return slices.Contains([]Code{ExistsAgain, Replaced, ReplacedEncrypted, ReplacedTerminating}, r.Code)
+}
+
+// IsWaiting reports whether no copy of the object was sent, because another object could not be created.
+func (r Reason) IsWaiting() bool { return r.Code == NeedsMissing || r.Code == ReleaseIncomplete }
+
+// IsNotCreated reports whether the object has got no copy, and may get one once the cause is removed.
+func (r Reason) IsNotCreated() bool {
+	return r.IsWaiting() || slices.Contains([]Code{Refused, NoType, Encrypted, Undecodable, ReplacedTerminating}, r.Code)
 }
 
 // IsRebuilt reports whether Kubernetes creates the object again by itself.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 
 	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -14,8 +13,30 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 )
 
-// giveBackAll gives the fields of the copies that [API.createCopies] has made the managers of the originals. Call it after the last
-// try of that, which knows its copies by their manager. It returns the first error, and goes on while the API server answers.
+// wrapUp gives the fields of the new copies their earlier managers, and reports what the copies lack.
+func (c *copier) wrapUp(ctx context.Context) {
+	var made []Object
+	forbidden, failed := progress{Kind: eventStatusRefused}, progress{Kind: eventStatusFailed}
+	for _, it := range c.items {
+		if !it.isCopy() || it.wrappedUp {
+			continue
+		}
+		made, it.wrappedUp = append(made, it.Object), true
+		if apiwrite.MayPass(it.noStatus) {
+			failed.Objects, failed.Err = append(failed.Objects, it.Object), it.noStatus
+		} else if it.noStatus != nil {
+			forbidden.Objects, forbidden.Err = append(forbidden.Objects, it.Object), it.noStatus
+		}
+	}
+	for _, event := range []progress{forbidden, failed, {Kind: eventManagersKept, Err: c.api.giveBackAll(ctx, made)}} {
+		if event.Err != nil {
+			c.report(event)
+		}
+	}
+}
+
+// giveBackAll gives the fields of copies the managers of the originals. It returns the first error, and goes on while the API server
+// answers.
 func (a API) giveBackAll(ctx context.Context, objects []Object) error {
 	errs := make([]error, len(objects))
 	group, ctx := errgroup.WithContext(ctx)
@@ -25,7 +46,7 @@ func (a API) giveBackAll(ctx context.Context, objects []Object) error {
 			if err := a.giveBack(ctx, o); err != nil && !apierrors.IsNotFound(err) {
 				errs[i] = fmt.Errorf("%s: %w", o, err)
 			}
-			if errors.As(errs[i], new(*url.Error)) {
+			if apiwrite.IsUnanswered(errs[i]) {
 				return errs[i]
 			}
 			return nil

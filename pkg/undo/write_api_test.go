@@ -1,0 +1,176 @@
+package undo
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+	clienttesting "k8s.io/client-go/testing"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+// throughAPI is a cluster whose past is read from etcd, and in which objects come back through the API server.
+type throughAPI struct {
+	*cluster
+	site     *copySite
+	checking func() // is called when the check begins
+}
+
+func newThroughAPI(t *testing.T, things ...*unstructured.Unstructured) *throughAPI {
+	c := &throughAPI{cluster: newCluster(t), site: newCopySite(t), checking: func() {}}
+	c.site.stored = c.store
+	c.store(thing("Namespace/shop"))
+	for _, object := range things {
+		c.store(object)
+	}
+	return c
+}
+
+func pathOf(id string) string { return strings.TrimPrefix(keyOfThing(thing(id)), "/registry/") }
+
+func (c *throughAPI) store(object *unstructured.Unstructured) {
+	value, err := object.MarshalJSON()
+	if err != nil {
+		c.Fatal(err)
+	}
+	c.putValue(strings.TrimPrefix(keyOfThing(object), "/registry/"), string(value))
+}
+
+// remake creates an object as an operator does.
+func (c *throughAPI) remake(object *unstructured.Unstructured) {
+	_ = c.site.Tracker().Delete(resourceOf(object), "shop", object.GetName()) // it may not exist
+	c.delete(strings.TrimPrefix(keyOfThing(object), "/registry/"))
+	c.site.put(object)
+	c.store(object)
+}
+
+// undelete brings back the Deployment web.
+func (c *throughAPI) undelete() (*Result, error) {
+	c.Helper()
+	ctx := WithLimits(c.T.Context(), Limits{Passing: time.Millisecond})
+	target := NewTarget("/registry", "apps", registry.Object{Resource: "deployments", Namespace: "shop", Name: "web"})
+	plan, err := Prepare(ctx, Options{Selection: Selection{Target: target}, ThroughAPI: true, Check: time.Millisecond, Env: Env{
+		Etcd: past.Live{Client: c.client}, Access: ByAPIServer, Log: slog.New(slog.DiscardHandler),
+		Clients: Clients{
+			API:     func() (API, error) { return API{Client: c.site, Mapper: copiedTypes()}, nil },
+			Core:    func() (coreclient.CoreV1Interface, error) { return nil, nil },
+			Servers: func() (Servers, error) { return nil, nil }, Timeout: time.Minute,
+		},
+		Flags: Flags{Backup: func(source.Spec) []string { return nil }},
+		User:  User{Step: func(string) {}, Detail: func(string) {}, Notice: func(command.Text) {}, Warn: func(warning.Warning) {}, Checking: c.checking},
+	}})
+	if err != nil {
+		c.Fatal(err)
+	}
+	return Run(ctx, plan)
+}
+
+func TestCopiesAreJudgedByTheClusterWithEtcdToo(t *testing.T) {
+	child := func(days string) *unstructured.Unstructured {
+		return withField(thing("ConfigMap/plan", "Deployment/web"), "data", map[string]any{"days": days})
+	}
+	for name, test := range map[string]struct {
+		before, during func(*throughAPI) // the copy of the child, and the check
+		back           int
+		missing        string
+	}{
+		"all is back":               {back: 2},
+		"made again, and equal":     {before: func(c *throughAPI) { c.remake(child("365")) }, back: 2},
+		"made again, and different": {before: func(c *throughAPI) { c.remake(child("7")) }, back: 1, missing: "with other content"},
+		"replaced during the check": {during: func(c *throughAPI) { c.remake(child("7")) }, back: 1, missing: "with other content"},
+		"deleted during the check":  {during: func(c *throughAPI) { c.delete(pathOf("ConfigMap/plan")) }, back: 1, missing: "deleted again"},
+		"refused, and made later": {
+			before: func(c *throughAPI) { c.site.refuse = until(forEver, "create plan", errForbidden) },
+			during: func(c *throughAPI) { c.remake(child("365")) }, back: 2,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newThroughAPI(t, thing("Deployment/web"), child("365"))
+			c.delete(pathOf("Deployment/web"), pathOf("ConfigMap/plan"))
+			c.site.stored = func(object *unstructured.Unstructured) {
+				if c.store(object); object.GetName() == "web" && test.before != nil {
+					test.before(c)
+				}
+			}
+			if test.during != nil {
+				c.checking = func() { test.during(c) }
+			}
+			result, err := c.undelete()
+			if result == nil {
+				t.Fatal(err)
+			}
+			missing := ""
+			for _, left := range result.Missing {
+				missing += left.Reason.String()
+			}
+			isRight := strings.Contains(missing, test.missing) && (err == nil) == (test.missing == "")
+			if !isRight || result.Back() != test.back {
+				t.Errorf("%d are back, and %q; %v", result.Back(), missing, err)
+			}
+		})
+	}
+}
+
+// The garbage collector is slow: it deletes one dependent during the write, and has not reached the other.
+func TestLateDependentsFollowTheCopy(t *testing.T) {
+	c := newThroughAPI(t, thing("Deployment/web"), thing("ConfigMap/late", "Deployment/web"), thing("ConfigMap/left", "Deployment/web"))
+	c.site.put(thing("ConfigMap/left", "Deployment/web"))
+	c.site.PrependReactor("patch", "*", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		handled, object, err := clienttesting.ObjectReaction(c.site.Tracker())(action)
+		c.store(c.site.get("ConfigMap/left"))
+		return handled, object, err
+	})
+	c.delete(pathOf("Deployment/web"))
+	c.checking = func() { c.delete(pathOf("ConfigMap/late")) }
+	if result, err := c.undelete(); err != nil || result.Back() != 2 {
+		t.Fatalf("got %+v, %v", result, err)
+	}
+	for _, id := range []string{"ConfigMap/late", "ConfigMap/left"} {
+		if owners := c.site.get(id).GetOwnerReferences(); len(owners) != 1 || owners[0].UID != "web" {
+			t.Errorf("%s has the owners %v", id, owners)
+		}
+	}
+}
+
+func TestNoResultShowsTheValueOfARefusedSecret(t *testing.T) {
+	password := base64.StdEncoding.EncodeToString([]byte("hunter2hunter2"))
+	c := newThroughAPI(t, thing("Deployment/web"), withField(thing("Secret/db", "Deployment/web"), "data", map[string]any{"password": password}))
+	c.delete(pathOf("Deployment/web"), pathOf("Secret/db"))
+	c.site.PrependReactor("create", "secrets", func(clienttesting.Action) (bool, runtime.Object, error) {
+		return true, nil, apierrors.NewForbidden(schema.GroupResource{}, "db", errors.New("weak: hunter2hunter2 "+password))
+	})
+	result, err := c.undelete()
+	encoded, encodeErr := json.Marshal(result)
+	all := fmt.Sprint(string(encoded), err, encodeErr)
+	leaks := strings.Contains(all, "hunter2") || strings.Contains(all, password[:8])
+	if places := strings.Count(all, "weak: "); leaks || places != 4 { // the plan's note, the conflicts, what is missing, and the error
+		t.Error(all)
+	}
+}
+
+func TestInterruptedCopiesNameTheRest(t *testing.T) {
+	site := newCopySite(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	site.stored = func(*unstructured.Unstructured) { cancel() }
+	plan := &Plan{Objects: deletedThings(t, manyThings(3)...)}
+	w := &apiWriter{undeleter: &undeleter{}, plan: plan, latest: plan, copier: newCopier(site.api(), plan, nil)}
+	if _, partly := errors.AsType[*writeError](w.Write(ctx)); !partly || len(site.created) != 1 {
+		t.Errorf("%v were created, and the error says so: %t", site.created, partly)
+	}
+}
