@@ -24,9 +24,9 @@
 //  3. What may come back? judge.go decides for each object, and gives a reason for each that stays deleted.
 //  4. A deletion that has not ended is cancelled (cancel.go), or waited for (wait.go and terminating.go). [Prepare] changes
 //     nothing: it plans as if that deletion had ended, and the wait is the first step of [Run].
-//  5. [Run] has two writers. That for etcd (write.go) writes owners first, and ahead of Kubernetes' garbage collector. It takes
-//     back what the API server can't read. That for the API server (write_api.go) creates copies with a copier (api_*.go).
-//     Both then check that the objects stay.
+//  5. [Run] has two writers. That for etcd (write.go) writes owners together with their dependents, and ahead of Kubernetes'
+//     garbage collector. It takes back what the API server can't read. That for the API server (write_api.go) creates copies with
+//     a copier (api_*.go). Both then check that the objects stay.
 //
 // hints_*.go have the next step for each way in which this can fail. revert_*.go write only through the API server.
 //

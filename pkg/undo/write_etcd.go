@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,7 +62,8 @@ func (p *Plan) writeToEtcd(ctx context.Context, client Etcd, servers Servers) (O
 	if err := p.cancelDeletions(ctx, client); err != nil {
 		return done, err
 	}
-	for rest := p.Objects; len(rest) > 0; {
+	objects := withRecordsLast(besideOwners(p.Objects))
+	for rest := objects; len(rest) > 0; {
 		size := batch(rest)
 		if done.Written > 0 {
 			if err := deadline.Sleep(ctx, pause); err != nil {
@@ -75,7 +77,7 @@ func (p *Plan) writeToEtcd(ctx context.Context, client Etcd, servers Servers) (O
 		before := done
 		err := retry(ctx, p.say, func() error {
 			done = before
-			if err := p.unwanted(ctx, client, len(p.Objects)-len(rest)); err != nil {
+			if err := p.unwanted(ctx, client, objects, len(objects)-len(rest)); err != nil {
 				return err
 			}
 			return done.write(ctx, client, p.Target, rest[:size])
@@ -117,16 +119,16 @@ func retry(ctx context.Context, say func(string), do func() error) error {
 }
 
 // unwanted returns an error if the target, or a namespace being written to, has been deleted since the plan was made:
-// objects written to a terminating namespace may outlive it. written is the number of objects at the start of the plan
-// that have already been written.
-func (p *Plan) unwanted(ctx context.Context, client Etcd, written int) error {
+// objects written to a terminating namespace may outlive it. written is how many of the first objects
+// have already been written.
+func (p *Plan) unwanted(ctx context.Context, client Etcd, objects []Object, written int) error {
 	keys := map[string]bool{} // true if the key must exist
-	for _, o := range p.Objects[written:] {
+	for _, o := range objects[written:] {
 		if o.Namespace != "" {
 			keys[registry.Key(p.Target.prefix, "", registry.Object{Resource: namespaces, Name: o.Namespace})] = true
 		}
 	}
-	for i, o := range p.Objects {
+	for i, o := range objects {
 		if p.Target.Is(o.Object) || keys[o.stored.Key] {
 			keys[o.stored.Key] = keys[o.stored.Key] && i < written // otherwise the key has yet to be restored itself
 		}
@@ -148,7 +150,7 @@ func (p *Plan) unwanted(ctx context.Context, client Etcd, written int) error {
 }
 
 // batch returns how many of the first objects to write in one transaction. Definitions and guards are written
-// separately. A Service is written together with its IP addresses, which come before it, so that no other Service can get them.
+// separately.
 func batch(objects []Object) int {
 	size := 0
 	for i, o := range objects {
@@ -157,13 +159,23 @@ func batch(objects []Object) int {
 		}
 		size += len(o.stored.Key) + len(o.stored.Value)
 		if i == maxKeys || i > 0 && size > maxBytes {
-			for i > 1 && objects[i-1].Resource == "ipaddresses" {
-				i--
-			}
-			return i
+			return bestCut(objects, i)
 		}
 	}
 	return len(objects)
+}
+
+// bestCut returns how many of the first objects to write together, if limit of them fit. It keeps the families of [besideOwners] whole,
+// and splits one that is too large as near to its root as possible. A Service stays with its IP addresses, which come before it,
+// so that no other Service can get them.
+func bestCut(objects []Object, limit int) int {
+	best := 0
+	for cut := limit; cut > 0; cut-- {
+		if objects[cut-1].service == "" && (best == 0 || objects[cut].depth < objects[best].depth) {
+			best = cut
+		}
+	}
+	return cmp.Or(best, limit)
 }
 
 // write writes objects in one transaction, skipping those that someone else has since created or that would do harm
