@@ -44,7 +44,7 @@ func ParseFormat(text string) (Format, error) {
 	case "json":
 		return Format{printer: &printers.JSONPrinter{}}, nil
 	case "yaml":
-		return Format{printer: &printers.YAMLPrinter{}}, nil
+		return Format{printer: &yamlPrinter{}}, nil
 	case "name":
 		return Format{printer: &printers.NamePrinter{ShortOutput: true}}, nil
 	}

@@ -11,13 +11,13 @@ import (
 	"github.com/pmezard/go-difflib/difflib"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes/scheme"
-	"sigs.k8s.io/yaml"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
 // Comparison is how one object differs from its earlier state.
@@ -84,7 +84,7 @@ func diffSides(now, then *unstructured.Unstructured) ([2]Side, error) {
 		}
 		unstructured.RemoveNestedField(shown.Object, "status")
 		dropNulls(shown.Object, scheme.Scheme.Recognizes(shown.GroupVersionKind()))
-		encoded, err := yaml.Marshal(shown.Object)
+		encoded, err := render.YAML(shown.Object)
 		if err != nil {
 			return sides, fmt.Errorf("write YAML: %w", err)
 		}
