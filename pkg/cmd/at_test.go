@@ -29,15 +29,18 @@ import (
 
 func TestAtUsage(t *testing.T) {
 	for args, want := range map[string]string{
-		"at":                                "an argument is missing",
-		"at -- kubectl get pods":            "the time is missing: put it before --",
-		"at 1h kubectl get pods -A -o wide": "hint: run this: kubectl etcd at 1h -- kubectl get pods -A -o wide\n",
-		"at 1h kubectl get pods":            "-- is missing between the time and the command\nhint: run this: kubectl etcd at 1h -- kubectl get pods\n",
-		"at 1h --serve -- kubectl":          "--serve runs no command: leave out kubectl",
-		"at 1h --from-file a --archive b":   "--from-file and --archive can't be combined",
-		"at yesterday":                      `"yesterday" is neither a revision nor an earlier time`,
-		"at 2999-01-01T00:00:00Z":           `"2999-01-01T00:00:00Z" is neither a revision nor an earlier time`,
-		"at -1h --endpoints ftp://a -- x":   "neither http nor https", // the time was accepted
+		"at":                                  "an argument is missing",
+		"at -- kubectl get pods":              "the time is missing: put it before --",
+		"at 1h kubectl get pods -A -o wide":   "hint: run this: kubectl etcd at 1h -- kubectl get pods -A -o wide\n",
+		"at 1h kubectl get pods":              "-- is missing between the time and the command\nhint: run this: kubectl etcd at 1h -- kubectl get pods\n",
+		"at 1h --serve -- kubectl":            "--serve runs no command: leave out kubectl",
+		"at 1h --from-file a --archive b":     "--from-file and --archive can't be combined",
+		"at --from-file a kubectl get pods":   "hint: run this: kubectl etcd at --from-file a -- kubectl get pods\n",
+		"at yesterday --from-file a":          `"yesterday" is neither a revision nor an earlier time`,
+		"at --from-file a --serve -- kubectl": "hint: run this: kubectl etcd at --from-file a --serve\n",
+		"at yesterday":                        `"yesterday" is neither a revision nor an earlier time`,
+		"at 2999-01-01T00:00:00Z":             `"2999-01-01T00:00:00Z" is neither a revision nor an earlier time`,
+		"at -1h --endpoints ftp://a -- x":     "neither http nor https", // the time was accepted
 	} {
 		if code, _, stderr := upkeep(t.Context(), args, nil); code != cli.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: code %d, %q; want %q", args, code, stderr, want)
@@ -177,6 +180,11 @@ func TestAt(t *testing.T) {
 	}
 	if code, out, stderr := at(nil, second, []string{"--archive", archive}, get...); code != cli.ExitOK || out != "pod/a\npod/b\n" {
 		t.Errorf("code %d, %q, %s", code, out, stderr)
+	}
+	for flag, backup := range map[string]string{"--from-file": file, "--archive": archive} {
+		if code, out, stderr := runIn(t, nil, append([]string{"at", flag, backup, "--"}, get...)...); code != cli.ExitOK || out != "pod/a\npod/b\n" {
+			t.Errorf("%s without a time: code %d, %q, %s", flag, code, out, stderr)
+		}
 	}
 }
 

@@ -193,8 +193,8 @@ var exampleRuns = map[string]exampleRun{
 	"kubectl etcd tail --archive archive --identity archive-key.txt --since 30h --until 20h --resource events": {exit: 1},
 	"kubectl etcd tail --archive archive --identity archive-key.txt --since 2h --deletes --resource deployments -n shop": {
 		since: 2 * time.Hour},
-	"kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A": { // the snapshot has to be newer than that moment
-		without: "snapshot.db", first: "kubectl etcd backup --on-node -f snapshot.db", says: "kube-apiserver-node0", age: 2 * time.Minute},
+	"kubectl etcd at --from-file snapshot.db -- kubectl get pods -A": {
+		without: "snapshot.db", first: "kubectl etcd backup --on-node -f snapshot.db", says: "kube-apiserver-node0"},
 	// There is no terminal to confirm at, and there was no recovery.
 	"kubectl etcd recover --on-node snapshot.db":                         {exit: 2},
 	"kubectl etcd recover snapshot.db":                                   {exit: 2},

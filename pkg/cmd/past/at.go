@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,7 +37,7 @@ const atExample = `  # List the pods of two minutes ago
   kubectl etcd at 1h --archive archive --identity archive-key.txt -- kubectl get deployments -A
 
   # Look into a snapshot file
-  kubectl etcd at 1m --from-file snapshot.db -- kubectl get pods -A
+  kubectl etcd at --from-file snapshot.db -- kubectl get pods -A
 
   # Serve it for another program: prints the path of a kubeconfig, and runs until Ctrl-C
   kubectl etcd at 2m --serve`
@@ -45,6 +47,7 @@ Without a command it starts a shell.
 
 The time can be a time of day (14:03), an age (1h), a timestamp such as 2026-07-25T14:30:00Z, or an
 etcd revision. etcd itself remembers the last 5 to 10 minutes; an archive reaches further back.
+Without a time, --from-file and --archive show the end of that backup.
 
 ` + withoutEtcd
 
@@ -52,7 +55,7 @@ etcd revision. etcd itself remembers the last 5 to 10 minutes; an archive reache
 type atOptions struct {
 	objectOptions
 	serve   bool
-	typed   string   // the moment
+	typed   string   // the moment; empty for the end of a backup
 	command []string // empty for a shell
 }
 
@@ -66,8 +69,14 @@ type served struct {
 func NewAtCommand(s *cli.Session) *cobra.Command {
 	o := &atOptions{objectOptions: newObjectOptions(s)}
 	c := &cobra.Command{
-		Use: "at TIME|REVISION [-- COMMAND]", Short: "Run kubectl against the cluster as it was earlier",
-		Long: atLong, Example: atExample, Args: cobra.MinimumNArgs(1),
+		Use: "at [TIME|REVISION] [-- COMMAND]", Short: "Run kubectl against the cluster as it was earlier",
+		Long: atLong, Example: atExample,
+		Args: func(c *cobra.Command, args []string) error {
+			if namesBackup(c.Flags().Changed) {
+				return nil
+			}
+			return cobra.MinimumNArgs(1)(c, args)
+		},
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.complete(args, c.ArgsLenAtDash(), c.Flags().Changed); err != nil {
 				return err
@@ -82,40 +91,96 @@ func NewAtCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
+func namesBackup(given func(flag string) bool) bool { return given("from-file") || given("archive") }
+
+// hasTime reports whether the first argument is meant as the time. dash is the number of arguments before --, or -1.
+func (o *atOptions) hasTime(args []string, dash int) bool {
+	if len(args) == 0 || dash == 0 {
+		return false
+	}
+	_, err := source.ParseMoment(args[0], o.now())
+	return err == nil || len(args) == 1 || !isClient(args[0])
+}
+
 func (o *atOptions) complete(args []string, dash int, given func(flag string) bool) (err error) {
-	o.typed, o.command = args[0], args[1:]
+	o.command = args
+	if o.hasTime(args, dash) {
+		o.typed, o.command = args[0], args[1:]
+	}
+	before := len(args) - len(o.command)
 	switch {
-	case dash == 0:
-		return cli.RunThis(cli.Usagef("the time is missing: put it before --"), atLine(rerun.Moment, args))
-	case len(o.command) > 0 && dash != 1:
+	case before == 0 && !namesBackup(given):
+		return cli.RunThis(cli.Usagef("the time is missing: put it before --"), atLine(args, rerun.Moment))
+	case len(o.command) > 0 && dash != before:
 		if given("all-etcd") { // at has no use for these two, so they were meant for the command
 			o.command = append(o.command, "-A")
 		}
 		if given("output") {
 			o.command = append(o.command, "-o", o.Output)
 		}
-		return cli.RunThis(cli.Usagef("-- is missing between the time and the command"), atLine(rerun.From(&args[0]), o.command).Without("--all-etcd", "--output"))
+		return cli.RunThis(cli.Usagef("-- is missing between the time and the command"), o.lineWith(o.command).Without("--all-etcd", "--output"))
 	case len(o.command) > 0 && o.serve:
-		return cli.RunThis(cli.Usagef("--serve runs no command: leave out %s", command.Join(o.command)), atLine(rerun.From(&args[0]), nil))
+		return cli.RunThis(cli.Usagef("--serve runs no command: leave out %s", command.Join(o.command)), o.lineWith(nil))
 	}
 	if err := o.completeType(""); err != nil {
 		return err
 	}
-	if o.moment, err = source.ParseMoment(args[0], o.now()); err == nil {
+	o.namespace = cmp.Or(o.namespace, namespaceIn(o.command)) // a user with few rights gets only one namespace read
+	if before == 0 && o.spec.NamesBackup() {
+		o.moment = source.Latest()
+		return nil
+	}
+	if o.moment, err = source.ParseMoment(o.typed, o.now()); err == nil {
 		err = o.moment.CheckPast()
 	}
 	if err != nil {
-		return cli.RunThis(cli.Usage(err), atLine(rerun.Moment, o.command))
+		return cli.RunThis(cli.Usage(err), atLine(o.command, rerun.Moment))
 	}
 	return nil
 }
 
-// atLine returns the user's command line with a moment, and with the command to run then, which may be empty.
-func atLine(moment rerun.Value, argv []string) rerun.Line {
-	if len(argv) == 0 {
-		return rerun.For(moment)
+// isClient reports whether a program is known to be a client of Kubernetes, with kubectl's flag for the namespace.
+func isClient(program string) bool {
+	return slices.Contains([]string{"kubectl", "oc", "kubecolor", "helm", "k9s"}, strings.TrimSuffix(filepath.Base(program), ".exe"))
+}
+
+// namespaceIn returns the namespace that the command line of a client names, or "".
+func namespaceIn(argv []string) (namespace string) {
+	if len(argv) == 0 || !isClient(argv[0]) {
+		return ""
 	}
-	return rerun.For(append([]rerun.Value{moment, rerun.Dash}, rerun.Each(argv)...)...)
+	for i, arg := range argv {
+		attached, isShort := strings.CutPrefix(arg, "-n")
+		switch {
+		case arg == "--":
+			return namespace
+		case arg == "-n" || arg == "--namespace":
+			if i+1 < len(argv) {
+				namespace = argv[i+1]
+			}
+		case isShort:
+			namespace = strings.TrimPrefix(attached, "=")
+		case strings.HasPrefix(arg, "--namespace="):
+			namespace = strings.TrimPrefix(arg, "--namespace=")
+		}
+	}
+	return namespace
+}
+
+// lineWith returns the user's command line with another command to run, which may be empty.
+func (o *atOptions) lineWith(argv []string) rerun.Line {
+	if o.typed == "" {
+		return atLine(argv)
+	}
+	return atLine(argv, rerun.From(&o.typed))
+}
+
+// atLine returns the user's command line with a command to run, which may be empty, and with at most one moment.
+func atLine(argv []string, moment ...rerun.Value) rerun.Line {
+	if len(argv) == 0 {
+		return rerun.For(append([]rerun.Value{}, moment...)...) // nil would keep the arguments
+	}
+	return rerun.For(slices.Concat(moment, []rerun.Value{rerun.Dash}, rerun.Each(argv))...)
 }
 
 func (o *atOptions) run(ctx context.Context) (err error) {
@@ -148,7 +213,7 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 	state, err := source.Open(searching, o.spec, o.moment, func(state *source.State) (err error) {
 		server, err = serve.Start(searching, serve.Options{
 			Source: state.Source, Revision: state.Revision, Time: state.Time, Prefix: state.Prefix,
-			Name: o.momentName(), Namespace: cmp.Or(o.namespace, namespace),
+			Name: o.momentName(state.Revision), Namespace: cmp.Or(o.namespace, namespace),
 		})
 		return err
 	})
@@ -185,7 +250,7 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 	}
 	if errors.Is(err, exec.ErrNotFound) && len(o.command) > 0 && o.command[0] != "kubectl" {
 		return command.WithHint(err,
-			"after -- comes a whole command; for one of kubectl's: %s", atLine(rerun.From(&o.typed), append([]string{"kubectl"}, o.command...)))
+			"after -- comes a whole command; for one of kubectl's: %s", o.lineWith(append([]string{"kubectl"}, o.command...)))
 	}
 	return err
 }
@@ -239,10 +304,10 @@ func (o *atOptions) readFrom(ctx context.Context, c *connect.Cluster) error {
 }
 
 // momentName returns what the shell's prompt calls the moment.
-func (o *atOptions) momentName() string {
+func (o *atOptions) momentName(revision int64) string {
 	switch at := o.moment.Time(); {
 	case at.IsZero():
-		return fmt.Sprintf("revision %d", o.moment.Revision())
+		return fmt.Sprintf("revision %d", revision)
 	case o.now().Sub(at) >= 24*time.Hour:
 		return at.Local().Format(time.DateTime)
 	default:
