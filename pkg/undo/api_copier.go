@@ -264,15 +264,20 @@ func (c *copier) patienceFor(ctx context.Context, it *item) time.Duration {
 	return 0
 }
 
-// awaitsWebhook reports whether an object was refused because a webhook is down, and something in the namespace of that webhook
-// has come back. That may be its Service, its Deployment or its certificate.
+// awaitsWebhook reports whether an object was refused because a webhook is down, and something has come back that may serve it. The
+// API server doesn't always say in which namespace the webhook is, and few users may read its configuration.
 func (c *copier) awaitsWebhook(it *item) bool {
-	namespace, _ := apiwrite.FailedWebhook(it.refusal)
-	isBack := func(o Object) bool {
-		copied := c.byName[o.Object]
-		return o.Namespace == namespace && (copied == nil || copied.exists)
+	namespace, failed := apiwrite.FailedWebhook(it.refusal)
+	mayServe := func(o Object) bool {
+		if copied := c.byName[o.Object]; copied != nil && !copied.exists {
+			return false
+		}
+		if namespace != "" {
+			return o.Namespace == namespace
+		}
+		return slices.Contains([]string{"services", "deployments", "statefulsets", "daemonsets"}, o.Resource)
 	}
-	return namespace != "" && (slices.ContainsFunc(c.plan.Objects, isBack) || slices.ContainsFunc(ObjectsOf(c.plan.NewUID), isBack))
+	return failed && (slices.ContainsFunc(c.plan.Objects, mayServe) || slices.ContainsFunc(ObjectsOf(c.plan.NewUID), mayServe))
 }
 
 // outcome returns what became of the objects so far.

@@ -286,6 +286,9 @@ func TestTheClusterDecidesAboutARefusedObject(t *testing.T) {
 
 func TestCopyWaitsForItsWebhook(t *testing.T) {
 	down := func(namespace string) error {
+		if namespace == "" {
+			return apierrors.NewInternalError(errors.New(`failed calling webhook "a": the server is currently unable to handle the request`))
+		}
 		return apierrors.NewInternalError(fmt.Errorf(`failed calling webhook "a": Post "https://hook.%s.svc:443/": connection refused`, namespace))
 	}
 	for name, test := range map[string]struct {
@@ -294,6 +297,7 @@ func TestCopyWaitsForItsWebhook(t *testing.T) {
 		want      map[string]reason.Code
 	}{
 		"it comes back":       {"shop", time.Minute, nil},
+		"it has no endpoints": {"", time.Minute, nil},
 		"it never starts":     {"shop", forEver, map[string]reason.Code{"checked": reason.Refused}},
 		"it restarts":         {"other", 5 * time.Second, nil},
 		"it is not in a plan": {"other", time.Minute, map[string]reason.Code{"checked": reason.Refused}},

@@ -130,7 +130,8 @@ func (o *atOptions) complete(args []string, dash int, given func(flag string) bo
 		o.moment = source.Latest()
 		return nil
 	}
-	if o.moment, err = source.ParseMoment(o.typed, o.now()); err == nil {
+	o.moment, err = source.ParseMoment(o.typed, o.now())
+	if err == nil {
 		err = o.moment.CheckPast()
 	}
 	if err != nil {
