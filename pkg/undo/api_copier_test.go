@@ -59,6 +59,10 @@ func thing(id string, owners ...string) *unstructured.Unstructured {
 	return object
 }
 
+func managedBy(manager string) []metav1.ManagedFieldsEntry {
+	return []metav1.ManagedFieldsEntry{{Manager: manager, FieldsV1: metav1.NewFieldsV1(`{"f:data":{}}`)}}
+}
+
 func withField(object *unstructured.Unstructured, field string, value any) *unstructured.Unstructured {
 	object.Object[field] = value
 	return object
@@ -92,7 +96,7 @@ type copySite struct {
 	t *testing.T
 	// refuse may return the answer to a request, such as "create db". lose may replace the answer to a creation that has worked.
 	refuse, lose func(request string) error
-	// stored gets each object that is created.
+	// stored gets each object that is created or updated.
 	stored  func(*unstructured.Unstructured)
 	created []string
 	posts   int
@@ -110,6 +114,9 @@ func newCopySite(t *testing.T) *copySite {
 			return err != nil, nil, err
 		}
 		create, ok := action.(clienttesting.CreateActionImpl)
+		if update, ok := action.(clienttesting.UpdateActionImpl); ok {
+			s.stored(update.Object.(*unstructured.Unstructured))
+		}
 		if !ok || len(create.CreateOptions.DryRun) > 0 {
 			return ok, create.Object, nil
 		}
@@ -120,7 +127,7 @@ func newCopySite(t *testing.T) *copySite {
 		}
 		delete(object.Object, "status")
 		object.SetUID(types.UID(object.GetName()))
-		object.SetManagedFields([]metav1.ManagedFieldsEntry{{Manager: fieldManager}})
+		object.SetManagedFields(managedBy(fieldManager))
 		if err := s.Tracker().Create(action.GetResource(), object, action.GetNamespace()); err != nil {
 			return true, nil, err
 		}
@@ -278,7 +285,7 @@ func TestTheClusterDecidesAboutARefusedObject(t *testing.T) {
 	})
 	onCopySite(t, "an earlier command has changed it", func(t *testing.T, s *copySite) {
 		other := withField(thing("Widget/a"), "spec", "new")
-		other.SetManagedFields([]metav1.ManagedFieldsEntry{{Manager: fieldManager}})
+		other.SetManagedFields(managedBy(fieldManager))
 		s.put(other)
 		wantOutcome(t, s.copy(withField(thing("Widget/a"), "spec", "old")).outcome(), 0, map[string]reason.Code{"a": reason.Replaced})
 	})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -159,7 +158,7 @@ func (c *copier) arrive(it *item, there *unstructured.Unstructured) {
 // ServiceAccount that Kubernetes makes in a new namespace gets the content of the old one.
 func (c *copier) meet(ctx context.Context, client dynamic.ResourceInterface, it *item, there, old *unstructured.Unstructured) error {
 	managers := there.GetManagedFields()
-	if it.unsure && slices.ContainsFunc(managers, func(f metav1.ManagedFieldsEntry) bool { return f.Manager == fieldManager }) {
+	if it.unsure && apiwrite.IsUnfinished(managers) {
 		return c.finish(ctx, client, it, there, old)
 	}
 	if it.Resource == "serviceaccounts" && it.Name == "default" && len(managers) == 0 {

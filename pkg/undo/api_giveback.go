@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
@@ -28,22 +29,43 @@ func (c *copier) wrapUp(ctx context.Context) {
 			forbidden.Objects, forbidden.Err = append(forbidden.Objects, it.Object), it.noStatus
 		}
 	}
-	for _, event := range []progress{forbidden, failed, {Kind: eventManagersKept, Err: c.api.giveBackAll(ctx, made)}} {
+	for _, event := range []progress{forbidden, failed, {Kind: eventManagersKept, Err: c.api.giveBackAll(ctx, made, c.unfinished())}} {
 		if event.Err != nil {
 			c.report(event)
 		}
 	}
 }
 
+// unfinished returns the owners of the objects that have failed, and their owners in turn. The next undelete recognizes these copies,
+// and brings back what they lack.
+func (c *copier) unfinished() map[types.UID]bool {
+	owners := map[types.UID]bool{}
+	var mark func(*item)
+	mark = func(it *item) {
+		for _, reference := range it.owners() {
+			if owner := c.byUID[reference.UID]; owner != nil && !owners[owner.UID] {
+				owners[owner.UID] = true
+				mark(owner)
+			}
+		}
+	}
+	for _, it := range c.items {
+		if it.hasFailed() {
+			mark(it)
+		}
+	}
+	return owners
+}
+
 // giveBackAll gives the fields of copies the managers of the originals. It returns the first error, and goes on while the API server
 // answers.
-func (a API) giveBackAll(ctx context.Context, objects []Object) error {
+func (a API) giveBackAll(ctx context.Context, objects []Object, unfinished map[types.UID]bool) error {
 	errs := make([]error, len(objects))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(16)
 	for i, o := range objects {
 		group.Go(func() error {
-			if err := a.giveBack(ctx, o); err != nil && !apierrors.IsNotFound(err) {
+			if err := a.giveBack(ctx, o, unfinished[o.UID]); err != nil && !apierrors.IsNotFound(err) {
 				errs[i] = fmt.Errorf("%s: %w", o, err)
 			}
 			if apiwrite.IsUnanswered(errs[i]) {
@@ -56,7 +78,7 @@ func (a API) giveBackAll(ctx context.Context, objects []Object) error {
 	return cmp.Or(unanswered, cmp.Or(errs...))
 }
 
-func (a API) giveBack(ctx context.Context, o Object) error {
+func (a API) giveBack(ctx context.Context, o Object, unfinished bool) error {
 	if o.meta == nil || len(o.meta.ManagedFields) == 0 {
 		return nil
 	}
@@ -70,6 +92,9 @@ func (a API) giveBack(ctx context.Context, o Object) error {
 	}
 	if err != nil {
 		return err
+	}
+	if unfinished {
+		return apiwrite.GiveBackUnfinished(ctx, client, now, then)
 	}
 	return apiwrite.GiveBackFields(ctx, client, fieldManager, now, then)
 }

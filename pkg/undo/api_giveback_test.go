@@ -22,7 +22,7 @@ func TestACopyGetsTheManagersOfItsOriginal(t *testing.T) {
 	mapper := apimeta.NewDefaultRESTMapper(nil)
 	mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}, apimeta.RESTScopeRoot)
 	api := API{Client: fake.NewSimpleDynamicClient(scheme.Scheme, managedBy(fieldManager)), Mapper: served{mapper}}
-	if err := api.giveBackAll(t.Context(), c.plan(shop).Objects); err != nil {
+	if err := api.giveBackAll(t.Context(), c.plan(shop).Objects, nil); err != nil {
 		t.Fatal(err)
 	}
 	made, err := api.Client.Resource(corev1.SchemeGroupVersion.WithResource("namespaces")).Get(t.Context(), "shop", metav1.GetOptions{})

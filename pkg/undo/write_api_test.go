@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -29,6 +30,7 @@ import (
 type throughAPI struct {
 	*cluster
 	site     *copySite
+	mu       sync.Mutex
 	checking func() // is called when the check begins
 }
 
@@ -37,6 +39,7 @@ func newThroughAPI(t *testing.T, things ...*unstructured.Unstructured) *throughA
 	c.site.stored = c.store
 	c.store(thing("Namespace/shop"))
 	for _, object := range things {
+		object.SetManagedFields(managedBy("helm"))
 		c.store(object)
 	}
 	return c
@@ -45,6 +48,8 @@ func newThroughAPI(t *testing.T, things ...*unstructured.Unstructured) *throughA
 func pathOf(id string) string { return strings.TrimPrefix(keyOfThing(thing(id)), "/registry/") }
 
 func (c *throughAPI) store(object *unstructured.Unstructured) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	value, err := object.MarshalJSON()
 	if err != nil {
 		c.Fatal(err)
@@ -104,7 +109,7 @@ func TestCopiesAreJudgedByTheClusterWithEtcdToo(t *testing.T) {
 			c := newThroughAPI(t, thing("Deployment/web"), child("365"))
 			c.delete(pathOf("Deployment/web"), pathOf("ConfigMap/plan"))
 			c.site.stored = func(object *unstructured.Unstructured) {
-				if c.store(object); object.GetName() == "web" && test.before != nil {
+				if c.store(object); len(c.site.created) == 1 && test.before != nil {
 					test.before(c)
 				}
 			}
@@ -172,5 +177,30 @@ func TestInterruptedCopiesNameTheRest(t *testing.T) {
 	w := &apiWriter{undeleter: &undeleter{}, plan: plan, latest: plan, copier: newCopier(site.api(), plan, nil)}
 	if _, partly := errors.AsType[*writeError](w.Write(ctx)); !partly || len(site.created) != 1 {
 		t.Errorf("%v were created, and the error says so: %t", site.created, partly)
+	}
+}
+
+func TestTheNextRunBringsBackWhatWasRefused(t *testing.T) {
+	for _, refused := range []string{"web", "owned", "below"} {
+		t.Run(refused, func(t *testing.T) {
+			c := newThroughAPI(t, thing("Deployment/web"), thing("ConfigMap/owned", "Deployment/web"), thing("Secret/below", "ConfigMap/owned"))
+			c.delete(pathOf("Deployment/web"), pathOf("ConfigMap/owned"), pathOf("Secret/below"))
+			c.site.refuse = until(forEver, "create "+refused, errForbidden)
+			if result, err := c.undelete(); err == nil || result.Verdict != Incomplete {
+				t.Fatalf("got %+v, %v", result, err)
+			}
+			if refused != "web" && c.site.get("Deployment/web").GetManagedFields()[0].Manager != "helm" {
+				t.Error("the owner's fields don't have their manager")
+			}
+			c.site.refuse = until(0, "", nil)
+			if _, err := c.undelete(); err != nil {
+				t.Fatal(err)
+			}
+			for id, owner := range map[string]string{"ConfigMap/owned": "web", "Secret/below": "owned"} {
+				if owners := c.site.get(id).GetOwnerReferences(); len(owners) != 1 || string(owners[0].UID) != owner {
+					t.Errorf("%s has the owners %v", id, owners)
+				}
+			}
+		})
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 )
 
 const (
@@ -288,6 +289,12 @@ func (l *Log) lookNow(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// hasUnfinishedCopy reports whether the object's successor is a copy from an undelete that has not brought back all that it owned.
+func (d *deletion) hasUnfinishedCopy() bool {
+	successor, err := registry.Metadata(d.successor.Value)
+	return err == nil && apiwrite.IsUnfinished(successor.ManagedFields)
 }
 
 func (d *deletion) presenceOf(kv past.KeyValue) presence {

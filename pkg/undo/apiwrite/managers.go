@@ -24,10 +24,32 @@ const tries = 20
 // GiveBackFields updates an object, so that the fields of the manager us belong to those who had them in an earlier state.
 // now is the object as it was last read or written.
 func GiveBackFields(ctx context.Context, client dynamic.ResourceInterface, us string, now, then *unstructured.Unstructured) error {
+	return giveBack(ctx, client, us, now, then)
+}
+
+// GiveBackUnfinished is [GiveBackFields] for a copy that still lacks some of its dependents. Our manager keeps one field that no
+// object has, so that it causes no conflict, and [IsUnfinished] still recognizes the copy.
+func GiveBackUnfinished(ctx context.Context, client dynamic.ResourceInterface, now, then *unstructured.Unstructured) error {
+	return giveBack(ctx, client, FieldManager, now, then, metav1.ManagedFieldsEntry{
+		Manager: FieldManager, Operation: metav1.ManagedFieldsOperationUpdate, APIVersion: now.GetAPIVersion(), Time: new(metav1.Now()),
+		FieldsType: "FieldsV1", FieldsV1: metav1.NewFieldsV1(`{"f:metadata":{"f:annotations":{"f:kubectl-etcd-unfinished-copy":{}}}}`),
+	})
+}
+
+// IsUnfinished reports whether our manager is among those of an object. That is so from the creation of a copy until the write has
+// ended, and afterwards if one of its dependents was refused.
+func IsUnfinished(managers []metav1.ManagedFieldsEntry) bool {
+	return slices.ContainsFunc(managers, func(e metav1.ManagedFieldsEntry) bool { return e.Manager == FieldManager })
+}
+
+func giveBack(ctx context.Context, client dynamic.ResourceInterface, us string, now, then *unstructured.Unstructured, more ...metav1.ManagedFieldsEntry) error {
 	for try := 1; ; try++ {
 		returned, owed := fieldsReturned(us, now, then)
 		if !owed {
 			return nil
+		}
+		if len(more) > 0 {
+			returned.SetManagedFields(append(returned.GetManagedFields(), more...))
 		}
 		_, err := client.Update(ctx, returned, metav1.UpdateOptions{FieldManager: us})
 		if !apierrors.IsConflict(err) || try == tries {
