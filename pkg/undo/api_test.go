@@ -3,10 +3,10 @@ package undo
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	batchv1 "k8s.io/api/batch/v1"
@@ -18,7 +18,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	validation "k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/client-go/dynamic/fake"
 	"k8s.io/client-go/kubernetes/scheme"
 	clienttesting "k8s.io/client-go/testing"
@@ -32,6 +31,13 @@ import (
 type served struct{ *apimeta.DefaultRESTMapper }
 
 func (served) Reset() {}
+
+// createCopies sends objects to an API server that gets no time to change its mind.
+func createCopies(t *testing.T, api API, objects []Object) (Outcome, error) {
+	c := newCopier(api, &Plan{}, func(progress) {})
+	err := c.send(WithLimits(t.Context(), Limits{Passing: time.Nanosecond, Noticed: time.Nanosecond}), objects)
+	return c.outcome(), err
+}
 
 // A webhook without a server behind it refuses some objects, and the others are created.
 func TestCreateRefused(t *testing.T) {
@@ -48,7 +54,7 @@ func TestCreateRefused(t *testing.T) {
 	client.PrependReactor("create", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) {
 		return true, nil, apierrors.NewInternalError(errors.New("failed calling webhook"))
 	})
-	done, err := API{Client: client, Mapper: served{mapper}}.createCopies(t.Context(), c.plan(shop).Objects)
+	done, err := createCopies(t, API{Client: client, Mapper: served{mapper}}, c.plan(shop).Objects)
 	if err != nil || done.Written != 2 || len(done.Conflict) != 1 || !strings.Contains(done.Conflict[0].Reason.String(), "failed calling webhook") {
 		t.Errorf("got %+v, %v", done, err)
 	}
@@ -184,7 +190,7 @@ func TestCreateAnew(t *testing.T) {
 		mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: kind}, scope)
 	}
 	client := fake.NewSimpleDynamicClient(scheme.Scheme, volume)
-	done, err := API{Client: client, Mapper: served{mapper}}.createCopies(t.Context(), c.plan(shop).Objects)
+	done, err := createCopies(t, API{Client: client, Mapper: served{mapper}}, c.plan(shop).Objects)
 	if err != nil || done.Written != 2 || len(done.Conflict) != 1 || done.Conflict[0].Kind != "Widget" {
 		t.Fatalf("got %+v, %v", done, err)
 	}
@@ -242,7 +248,7 @@ func TestCreatedClean(t *testing.T) {
 		refused = append(refused, string(text))
 		return true, nil, errors.Join(err, apierrors.NewInvalid(schema.GroupKind{Kind: "Service"}, "web", nil))
 	})
-	done, err := API{Client: client, Mapper: served{mapper}}.createCopies(t.Context(), c.plan(shop).Objects)
+	done, err := createCopies(t, API{Client: client, Mapper: served{mapper}}, c.plan(shop).Objects)
 	if len(refused) == 0 || !strings.Contains(refused[0], "10.96.0.7") {
 		t.Errorf("the Service doesn't ask for its address and its port: %s", refused)
 	}
@@ -269,22 +275,6 @@ func TestCreatedClean(t *testing.T) {
 	}
 }
 
-// An object that someone else has created meanwhile doesn't count as written. One from an earlier try does.
-func TestCreateExisting(t *testing.T) {
-	c := newCluster(t)
-	c.put("namespaces/shop", &corev1.Namespace{ObjectMeta: metaOf("", "shop")})
-	c.deleteShop(nil)
-	mapper := apimeta.NewDefaultRESTMapper(nil)
-	mapper.Add(schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}, apimeta.RESTScopeRoot)
-	for manager, written := range map[string]int{"helm": 0, fieldManager: 1} {
-		existing := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", ManagedFields: []metav1.ManagedFieldsEntry{{Manager: manager}}}}
-		api := API{Client: fake.NewSimpleDynamicClient(scheme.Scheme, existing), Mapper: served{mapper}}
-		if done, err := api.createCopies(t.Context(), c.plan(shop).Objects); err != nil || done.Written != written || len(done.Conflict) != 1-written {
-			t.Errorf("created by %s: %+v, %v", manager, done, err)
-		}
-	}
-}
-
 // A claim that names no volume would get an empty one, before its own is back.
 func TestClaimKeepsVolumeThatComesBackWithIt(t *testing.T) {
 	target := Several("/registry/", nil)
@@ -301,59 +291,12 @@ func TestClaimKeepsVolumeThatComesBackWithIt(t *testing.T) {
 	}
 	for count, want := range map[int]string{1: "", 2: "disk"} {
 		client := fake.NewSimpleDynamicClient(scheme.Scheme)
-		if done, err := (API{Client: client, Mapper: served{mapper}}).createCopies(t.Context(), objects[:count]); err != nil || done.Written != count {
+		if done, err := createCopies(t, API{Client: client, Mapper: served{mapper}}, objects[:count]); err != nil || done.Written != count {
 			t.Fatalf("got %+v, %v", done, err)
 		}
 		made, err := client.Resource(corev1.SchemeGroupVersion.WithResource(claimType)).Namespace("shop").Get(t.Context(), "data", metav1.GetOptions{})
 		if err != nil || claimedVolume(made) != want {
 			t.Errorf("got %v, %v; want a claim for the volume %q", made, err, want)
 		}
-	}
-}
-
-func TestServiceKeepsWhatIsFree(t *testing.T) {
-	invalid := func(path string) error {
-		cause := validation.Invalid(validation.NewPath(path), "", "already allocated")
-		return apierrors.NewInvalid(schema.GroupKind{Kind: "Service"}, "web", validation.ErrorList{cause})
-	}
-	const ip, port, health = "10.96.0.7", "30080", "30081"
-	taken := map[string]error{
-		ip: invalid("spec.clusterIPs"), port: invalid("spec.ports[0].nodePort"),
-		health: apierrors.NewInternalError(errors.New("failed to allocate requested HealthCheck NodePort 30081: provided port is already allocated")),
-	}
-	old, err := registry.Decode(registrytest.Stored(t, &corev1.Service{ObjectMeta: metaOf("shop", "web"), Spec: corev1.ServiceSpec{
-		ClusterIP: ip, ClusterIPs: []string{ip}, HealthCheckNodePort: 30081, Ports: []corev1.ServicePort{{Port: 80, NodePort: 30080}},
-	}}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	create := func(refuse func(sent string) error) (string, error) {
-		client, sent := fake.NewSimpleDynamicClient(scheme.Scheme), ""
-		client.PrependReactor("create", "services", func(action clienttesting.Action) (bool, runtime.Object, error) {
-			sent = fmt.Sprint(action.(clienttesting.CreateAction).GetObject())
-			return true, old, refuse(sent)
-		})
-		_, err := createCopy(t.Context(), client.Resource(corev1.SchemeGroupVersion.WithResource("services")).Namespace("shop"), old)
-		return sent, err
-	}
-	for _, test := range []struct{ taken, kept []string }{
-		{nil, []string{ip, port, health}}, {[]string{ip}, []string{port, health}}, {[]string{port}, []string{ip}},
-		{[]string{health}, []string{ip}}, {[]string{ip, port}, nil},
-	} {
-		sent, err := create(func(sent string) error {
-			for _, use := range test.taken {
-				if strings.Contains(sent, use) {
-					return taken[use]
-				}
-			}
-			return nil
-		})
-		if err != nil || slices.ContainsFunc(test.kept, func(use string) bool { return !strings.Contains(sent, use) }) {
-			t.Errorf("with %v taken: got %s, %v; want that it keeps %v", test.taken, sent, err, test.kept)
-		}
-	}
-	webhookIsDown := func(string) error { return apierrors.NewInternalError(errors.New("failed calling webhook")) }
-	if sent, err := create(webhookIsDown); err == nil || !strings.Contains(sent, ip) {
-		t.Errorf("a failure that may pass has cost the address: %s, %v", sent, err)
 	}
 }

@@ -5,17 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // rehearsePlan tries the objects of a plan in a server-side dry run, and returns those that the API server refuses. It adds
-// notes to the plan about them, and about those that can't be tried. [API.createCopies] may still succeed with a refused
+// notes to the plan about them, and about those that can't be tried. A [copier] may still succeed with a refused
 // object, if it depends on another object in the plan.
 func (a API) rehearsePlan(ctx context.Context, plan *Plan) (refused []Left, err error) {
 	objects := slices.Clone(plan.Objects)
@@ -27,13 +28,14 @@ func (a API) rehearsePlan(ctx context.Context, plan *Plan) (refused []Left, err 
 		absent[o.Object] = o.stored.Now == nil
 	}
 	var untried []Object
+	failing := map[string]time.Time{}
 	for _, o := range objects {
 		if absent[namespaceOf(o.Object)] || absent[definitionOf(o.Object)] {
 			untried = append(untried, o)
 			continue
 		}
 		var answer *apierrors.StatusError
-		switch err := a.rehearse(ctx, o); {
+		switch err := repeat(ctx, failing, o.ResourceName(), func() error { return a.rehearse(ctx, o) }); {
 		case err == nil, apierrors.IsAlreadyExists(err):
 		case errors.As(err, &answer), meta.IsNoMatchError(err):
 			refused = append(refused, Left{Object: o, Reason: reason.Of(reason.Refused, err.Error())})
@@ -49,18 +51,17 @@ func (a API) rehearsePlan(ctx context.Context, plan *Plan) (refused []Left, err 
 }
 
 func (a API) rehearse(ctx context.Context, o Object) error {
-	if o.meta == nil || o.Resource == "ipaddresses" && o.Group == "" { // createCopies doesn't send these
+	if o.meta == nil || o.Resource == "ipaddresses" && o.Group == "" { // a copier doesn't send these
 		return nil
 	}
 	object, err := registry.Decode(o.stored.Value)
 	if err != nil || finished(object) {
-		return nil //nolint:nilerr // createCopies names these, and goes on with the others
+		return nil //nolint:nilerr // a copier names these, and goes on with the others
 	}
 	client, err := a.resource(object.GroupVersionKind(), object.GetNamespace())
 	if err != nil {
 		return err
 	}
-	clean(object)
-	_, err = client.Create(ctx, object, metav1.CreateOptions{FieldManager: fieldManager, DryRun: []string{metav1.DryRunAll}})
+	_, err = apiwrite.Create(ctx, client, object, apiwrite.Options{DryRun: true, WithStatus: o.isCustom()})
 	return err
 }
