@@ -149,3 +149,18 @@ func TestAStuckNamespaceHoldsUpOnlyWhatNeedsIt(t *testing.T) {
 	}
 	s.want(true, slices.Concat(free, waiting, []string{"namespaces/tools", "configmaps/tools/last"})...)
 }
+
+// Someone has created an owner and its child again, but not the grandchild.
+func TestWhatANewOwnerHasIsCompared(t *testing.T) {
+	s := newStage(t)
+	const owner, child, grandchild = "configmaps/default/owner", "configmaps/default/child", "secrets/default/grandchild"
+	s.put(owner)
+	s.put(child, ownedBy(owner), `/"data": {"a": "1"}`)
+	s.put(grandchild, ownedBy(child))
+	s.remove(owner, child, grandchild)
+	s.put(owner, another)
+	s.put(child, another, `/"data": {"a": "1"}`)
+	s.says(1, "undelete configmap/owner -n default"+atOnce, "still deleted: secrets default/grandchild", "2 configmaps; -o wide names them")
+	s.put(child, another, `/"data": {"a": "2"}`)
+	s.says(1, "undelete configmap/owner -n default"+atOnce, "configmaps default/child: it exists again, with other content")
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 func (o *undeleteOptions) print(done undo.Result) error {
@@ -153,7 +154,15 @@ func viewUndeletePlan(s *render.Screen, plan *undo.Plan) {
 	for _, left := range plan.NewUID {
 		copies = append(copies, left.String()+": "+left.Reason.String())
 	}
+	same := slices.DeleteFunc(slices.Clone(plan.Left), func(left undo.Left) bool { return left.Reason.Code != reason.ExistsAgain })
+	counted := len(same) > 1 && !s.Wide
+	if counted {
+		s.Fact("exists again", countKinds(undo.ObjectsOf(same))+"; -o wide names them")
+	}
 	for _, left := range plan.Left {
+		if counted && left.Reason.Code == reason.ExistsAgain {
+			continue
+		}
 		lost = append(lost, left.String()+": "+left.Reason.String()+details(left))
 	}
 	for _, note := range plan.Notes {

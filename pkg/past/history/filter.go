@@ -89,7 +89,8 @@ func (m *membership) has(d *deletion) bool {
 		return member
 	}
 	m.known[d] = false // while its causes are looked at
-	disowned := d.owned && d.parent.now == replaced && !d.parent.hasUnfinishedCopy()
+	newOwner := d.owned && d.parent.now == replaced && !d.parent.hasUnfinishedCopy()
+	disowned := newOwner && (d.now != replaced || d.isRebuilt()) // one that exists again is only compared
 	inherits := !disowned && m.has(d.parent) || m.has(d.also)
 	if last := m.last[d.key]; last == d {
 		m.known[d] = inherits || m.isWanted(d)
