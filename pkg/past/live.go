@@ -73,7 +73,7 @@ func (l Live) Remove(ctx context.Context, kv KeyValue) error {
 }
 
 func keyValue(r etcd.Record) KeyValue {
-	return KeyValue{r.Key, r.Value, r.CreateRevision, r.ModRevision, r.Lease, nil}
+	return KeyValue{Key: r.Key, Value: r.Value, CreateRevision: r.CreateRevision, ModRevision: r.ModRevision, Lease: r.Lease}
 }
 
 // readError returns the error of a read at a revision.

@@ -78,7 +78,7 @@ func (o *objectOptions) openAPIServer(ctx context.Context, only registry.Object)
 	}
 	o.nameUnread()
 	o.spec.Archive, o.spec.Prefix = source.Archive{}, apiserver.Prefix // its revisions can't be compared with a backup's
-	o.spec.Etcd, o.spec.RevisionAt = &source.Etcd{Source: o.server}, o.server.RevisionAt
+	o.spec.Etcd, o.spec.APIServer = &source.Etcd{Source: o.server}, o.server
 	return nil
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
 	"slices"
 	"sync"
 
@@ -18,7 +17,8 @@ import (
 )
 
 // Changes implements [past.Source]. Within a gap, it has every version of a single key. Of several keys it has the
-// deletions, and the last write of each object. Those of all keys have some renewals of Leases, which date the deletions.
+// deletions, and the last write of each object: with [Options.Deletions], only if its key has a deletion. The changes of all
+// keys have some renewals of Leases, which date the deletions.
 func (s *Source) Changes(ctx context.Context, key string, from, to int64) iter.Seq2[past.Change, error] {
 	return func(yield func(past.Change, error) bool) {
 		changes, err := s.changes(ctx, key, stretch{from - 1, to})
@@ -36,22 +36,18 @@ func (s *Source) Changes(ctx context.Context, key string, from, to int64) iter.S
 
 func (s *Source) changes(ctx context.Context, key string, period stretch) (changes []past.Change, err error) {
 	span := below(key)
-	tables, err := s.within(span)
+	tables, several, err := s.within(span)
 	if err != nil || period.to <= period.from {
 		return nil, err
 	}
-	floor, _, err := s.Bounds(ctx)
-	if err == nil && period.from < floor-1 {
-		err = fmt.Errorf("%w: it was compacted at %d", past.ErrForgotten, floor)
-	}
-	if err == nil {
-		err = s.complete(ctx, tables, span, floor, period.to)
-	}
-	if err != nil {
+	if err := s.complete(ctx, tables, span, several, period); err != nil {
 		return nil, err
 	}
+	if floor := s.floor.Load(); period.from < floor-1 {
+		return nil, fmt.Errorf("%w: it was compacted at %d", past.ErrForgotten, floor)
+	}
 	var adding sync.Mutex
-	err = eachLocked(ctx, tables, func(ctx context.Context, t *table) error {
+	err = eachJournal(ctx, tables, several, func(ctx context.Context, t *table) error {
 		some, err := t.changes(ctx, span, period)
 		adding.Lock()
 		defer adding.Unlock()
@@ -65,75 +61,109 @@ func (s *Source) changes(ctx context.Context, key string, period stretch) (chang
 	return changes, err
 }
 
-// complete lets the journals have the deletions in a span, up to a revision.
-func (s *Source) complete(ctx context.Context, tables []*table, span past.Span, floor, to int64) error {
-	err := each(ctx, tables, func(ctx context.Context, t *table) error {
-		if err := t.follow(ctx, floor, to); err != nil {
-			return err
-		}
-		return t.locked(func() error { return t.advance(ctx, to) })
-	})
-	switch {
-	case err != nil:
-		return err
-	case len(tables) > 1:
-		return s.searchAll(ctx, tables)
+// complete lets the journals have the deletions that a span has in a period.
+func (s *Source) complete(ctx context.Context, tables []*table, span past.Span, several bool, period stretch) error {
+	err := each(ctx, tables, func(ctx context.Context, t *table) error { return t.follow(ctx, several) })
+	if err == nil {
+		err = eachJournal(ctx, tables, several, func(ctx context.Context, t *table) error { return t.advance(ctx, period.to) })
 	}
-	return eachLocked(ctx, tables, func(ctx context.Context, t *table) error { return t.search(ctx, span) })
+	if err != nil {
+		return err
+	}
+	hasGap := false
+	for t := range journalsOf(tables) {
+		gaps := t.journal.gaps(max(period.from, t.start()))
+		hasGap = hasGap || len(gaps) > 0 && gaps[0].from < period.to
+	}
+	if hasGap {
+		err = s.searchGaps(ctx, tables, span, several)
+	}
+	s.setFloor()
+	return err
 }
 
+// changes returns those whose values can be read, also with an error. It reads the deleted objects too, because etcd may
+// forget them before the caller asks.
 func (t *table) changes(ctx context.Context, span past.Span, period stretch) (changes []past.Change, err error) {
-	var written []entry
+	var written, deleted []entry
+	start, all := t.start(), isKey(span) || !t.source.options.Deletions
 	for l := range t.journal.in(span) {
+		matters := all || slices.ContainsFunc(t.journal.lives[l.key], func(l *life) bool { return l.began() > start })
 		for _, v := range l.versions {
-			if period.has(v.revision) {
+			known := !v.opening && v.revision > start && (matters || t.journal.watches(v.revision))
+			if known && period.has(v.revision) {
 				written = append(written, entry{l, v})
 			}
 		}
-		if period.has(l.gone) {
-			changes = append(changes, past.Change{KeyValue: past.KeyValue{Key: l.key, ModRevision: l.gone}, Deleted: true})
+		if v := l.at(l.began() - 1); v != nil && t.source.options.Deletions && period.has(l.began()) {
+			deleted = append(deleted, entry{l, v})
 		}
 	}
-	if err := t.fill(ctx, written); err != nil {
-		return nil, err
+	entries := slices.Concat(written, deleted)
+	err = t.fill(ctx, entries)
+	unknown := map[*life]bool{}
+	for _, e := range entries[len(written):] {
+		unknown[e.life] = e.value == nil
 	}
-	for _, e := range written {
-		changes = append(changes, past.Change{KeyValue: e.keyValue(false)})
+	byLife := map[*life][]past.Change{}
+	for _, e := range entries[:len(written)] {
+		change := past.Change{KeyValue: e.keyValue(false)}
+		if e.version == e.versions[0] && !e.marked { // the search of a gap may have found it after the caller's first read
+			change.CreateRevision = e.revision
+		}
+		if e.value != nil {
+			byLife[e.life] = append(byLife[e.life], change)
+		}
 	}
-	return changes, nil
+	for l := range t.journal.in(span) {
+		if period.has(l.gone) {
+			byLife[l] = append(byLife[l], past.Change{KeyValue: past.KeyValue{Key: l.key, ModRevision: l.gone}, Deleted: true})
+		}
+		if !unknown[l] {
+			changes = append(changes, byLife[l]...)
+		}
+	}
+	return changes, err
 }
 
-// mostRenewals is how many of a period's deletions are dated. In ten minutes, the others are then right to ten seconds.
+// mostRenewals is how many of a period's deletions are dated. Each of the others has the time of an earlier one that is near.
 const mostRenewals = 64
 
 // withRenewals adds the Leases of the control plane as they were at the deletions among changes. A watch would have all
 // renewals, but seldom reaches back far enough.
 func (s *Source) withRenewals(ctx context.Context, changes []past.Change, period stretch) ([]past.Change, error) {
-	first := map[int64]int64{} // by the part of the period
+	var deletions []int64
 	for _, change := range changes {
-		if object, _ := registry.Metadata(change.Value); change.Deleted || object != nil && object.DeletionTimestamp != nil {
-			part := (change.ModRevision - period.from) * mostRenewals / (period.to - period.from)
-			first[part] = min(cmp.Or(first[part], change.ModRevision), change.ModRevision)
+		object, _ := registry.Metadata(change.Value)
+		if deletes := change.Deleted || object != nil && object.DeletionTimestamp != nil; deletes && change.ModRevision >= s.compacted.Load() {
+			deletions = append(deletions, change.ModRevision)
 		}
 	}
 	var adding sync.Mutex
-	err := each(ctx, slices.Collect(maps.Values(first)), func(ctx context.Context, revision int64) error {
-		for kv, err := range s.Range(ctx, below(leases+metav1.NamespaceSystem+"/"), revision) {
-			if past.IsUnread(err) || errors.Is(err, past.ErrForgotten) {
-				break
-			}
-			if err != nil {
-				return err
-			}
+	err := each(ctx, afterLongestPauses(deletions, mostRenewals), func(ctx context.Context, revision int64) error {
+		renewals, err := s.renewalsAt(ctx, revision)
+		adding.Lock()
+		defer adding.Unlock()
+		for _, kv := range renewals {
 			if period.has(kv.ModRevision) {
-				adding.Lock()
 				changes = append(changes, past.Change{KeyValue: kv})
-				adding.Unlock()
 			}
 		}
-		return nil
+		return err
 	})
 	return changes, err
+}
+
+// renewalsAt returns the Leases of the control plane at a revision. There are none if they can't be read.
+func (s *Source) renewalsAt(ctx context.Context, revision int64) (renewals []past.KeyValue, err error) {
+	err = s.read(ctx, below(leases+metav1.NamespaceSystem+"/"), revision, false, func(kv past.KeyValue) bool {
+		renewals = append(renewals, kv)
+		return true
+	})
+	if past.IsUnread(err) || errors.Is(err, past.ErrForgotten) {
+		return nil, nil
+	}
+	return renewals, err
 }
 
 // Dependents returns the objects that name one of some owners at the newest revision, and are not being deleted.
@@ -143,8 +173,8 @@ func (s *Source) Dependents(ctx context.Context, isOwner func(types.UID) bool) (
 		return nil, err
 	}
 	var adding sync.Mutex
-	err = eachLocked(ctx, s.followed(s.all()), func(ctx context.Context, t *table) error {
-		all, err := t.entries(ctx, below(t.folder), head)
+	err = eachJournal(ctx, followed(s.all()), true, func(ctx context.Context, t *table) error {
+		all, err := t.entries(ctx, below(t.folder), head, true)
 		all = slices.DeleteFunc(all, func(e entry) bool { return e.marked || !slices.ContainsFunc(e.owners, isOwner) })
 		if err == nil {
 			err = t.fill(ctx, all)
@@ -152,7 +182,9 @@ func (s *Source) Dependents(ctx context.Context, isOwner func(types.UID) bool) (
 		adding.Lock()
 		defer adding.Unlock()
 		for _, e := range all {
-			found = append(found, e.keyValue(false))
+			if e.value != nil {
+				found = append(found, e.keyValue(false))
+			}
 		}
 		return err
 	})

@@ -4,47 +4,27 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
+	"math"
+	"math/bits"
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
-// This part of the package finds out with lists what no watch has shown.
-
 const (
-	mostLooks = 20_000
-	// objectsPerLook is how many listed objects cost as much as one more request.
-	objectsPerLook = 50
+	mostLooks = 20_000 // for one type
 
 	// Within a gap, one key is looked for at keySamples revisions, and a type at typeSamples, and before mostBursts of deletions.
 	keySamples  = 64
 	typeSamples = 2
 	mostBursts  = 4
-	burstPause  = 50 // revisions
+
+	// historyBits ends the search for a removal when it is known to one part in 262,144 of etcd's history, and no other known
+	// write lies in that part. That is 2 milliseconds of 10 minutes, and usually exact if revisions are counted.
+	historyBits = 18
 )
-
-// Gaps returns the types of which an object may be missing, if it was both created and deleted after a revision.
-func (s *Source) Gaps(after int64) (types []string) {
-	for _, t := range s.followed(s.all()) {
-		t.mu.Lock()
-		if j := t.journal; j != nil && slices.ContainsFunc(j.gaps, func(g stretch) bool { return g.to > after && t.usedBy(g.to) }) {
-			types = append(types, t.name())
-		}
-		t.mu.Unlock()
-	}
-	return types
-}
-
-// usedBy reports whether a gap may hide something. That of a custom resource may only be the time before its definition.
-func (t *table) usedBy(revision int64) bool {
-	for l := range t.journal.in(below(t.folder)) {
-		if l.versions[0].revision <= revision {
-			return true
-		}
-	}
-	return !t.custom()
-}
 
 // look is a list of a part of a type.
 type look struct {
@@ -58,7 +38,7 @@ func (t *table) looksFor(lives []*life, revision int64) (looks []look) {
 	if slices.ContainsFunc(lives, func(l *life) bool { return l.namespace != common.namespace }) {
 		common = t.scope
 	}
-	if len(lives) > 1 && len(t.journal.at(below(t.key(common)), revision)) < len(lives)*objectsPerLook {
+	if len(lives) > 1 && len(t.journal.nearest(below(t.key(common)), cmp.Or(revision, t.journal.head))) < len(lives)*t.objectsPerLook() {
 		return []look{{scope{common.namespace, t.scope.name}, revision}}
 	}
 	for _, l := range lives {
@@ -69,8 +49,8 @@ func (t *table) looksFor(lives []*life, revision int64) (looks []look) {
 
 // lookAt adds lists to the journal. It passes over the revisions that were compacted meanwhile, and returns the last of those.
 func (t *table) lookAt(ctx context.Context, looks []look) (forgotten int64, err error) {
-	if t.source.looks.Add(int64(len(looks))) > mostLooks {
-		return 0, errTooMuch
+	if t.looks += len(looks); t.looks > mostLooks {
+		return 0, t.unreadable(errTooMuch)
 	}
 	type answer struct {
 		look
@@ -101,13 +81,24 @@ func (t *table) lookAt(ctx context.Context, looks []look) (forgotten int64, err 
 	return forgotten, nil
 }
 
-// settle finds the revisions at which the deletions in a span began and ended. For one key it finds every version.
-func (t *table) settle(ctx context.Context, span past.Span) error {
-	single := isKey(span)
-	for forgotten := int64(0); ; {
+// dating is the search for the revisions of one type's deletions.
+type dating struct {
+	*table
+	single    bool    // it is for one key, and finds every version
+	forgotten int64   // the revisions up to this one can't be listed
+	ignored   int     // the number of low bits in which a removal's revision may be wrong
+	writes    []int64 // the known ones of all types, in order; may be nil
+}
+
+// date finds the revisions at which the deletions in a span began and ended. It keeps their order among writes.
+func (t *table) date(ctx context.Context, span past.Span, writes []int64) error {
+	oldest := t.source.compacted.Load()
+	d := dating{table: t, single: isKey(span), forgotten: oldest - 1, writes: writes}
+	d.ignored = max(bits.Len64(uint64(max(t.source.head.Load()-oldest, 0)))-historyBits, 0)
+	for {
 		wanted := map[int64][]*life{}
 		for l := range t.journal.in(span) {
-			if revision := t.nextLook(l, single, forgotten); revision > 0 {
+			if revision := cmp.Or(d.nextForRemoval(l), d.nextForVersions(l)); revision > 0 {
 				wanted[revision] = append(wanted[revision], l)
 			}
 		}
@@ -122,25 +113,46 @@ func (t *table) settle(ctx context.Context, span past.Span) error {
 		if err != nil {
 			return err
 		}
-		forgotten = max(forgotten, lost)
+		d.forgotten = max(d.forgotten, lost)
 	}
 }
 
-// nextLook returns the revision that tells more about an object, or 0. Those up to forgotten can't be listed.
-func (t *table) nextLook(l *life, single bool, forgotten int64) int64 {
-	last := l.last()
-	remade := last.controlled && (t.folder == Prefix+"pods/" || t.folder == Prefix+"endpointslices/")
-	if remade && !single { // there are many, and none comes back
-		l.endBy(l.gone)
+// skips reports whether an object is one of many that never come back.
+func (d dating) skips(l *life) bool { return !d.single && d.remade() && l.last().controlled }
+
+// nextForRemoval returns the revision that tells more about an object's removal, or 0. All objects are looked for at the same
+// round numbers, so they share lists, and inexact results keep their order.
+func (d dating) nextForRemoval(l *life) int64 {
+	low, high := max(l.last().until, d.forgotten), l.gone-1
+	if high <= low || d.skips(l) {
 		return 0
 	}
-	if known := max(last.until, forgotten); l.gone > known+1 {
-		return known + (l.gone-known)/2
+	if differing := bits.Len64(uint64(low ^ high)); differing > d.ignored {
+		return high >> (differing - 1) << (differing - 1)
 	}
-	l.endBy(l.gone)
+	if i, _ := slices.BinarySearch(d.writes, low+1); i < len(d.writes) && d.writes[i] <= l.gone {
+		return min(d.writes[i], high)
+	}
+	return 0
+}
+
+// nextForVersions returns the revision that shows what preceded a mark, or any version of a single key. It returns 0 if that is
+// known, and while the object's removal is searched for.
+func (d dating) nextForVersions(l *life) int64 {
+	if d.skips(l) || d.nextForRemoval(l) > 0 {
+		return 0
+	}
 	for i, v := range l.versions {
-		follows := i > 0 && l.versions[i-1].until == v.revision-1
-		if wanted := single || v.marked; wanted && !v.linked && !follows {
+		precedesMark := v.opening && i+1 < len(l.versions) && l.versions[i+1].marked
+		wanted, follows := d.single || v.marked || precedesMark, i > 0 && l.versions[i-1].until == v.revision-1
+		if !wanted || v.linked || v.revision-1 <= d.forgotten {
+			continue
+		}
+		if v.opening {
+			v.linked = true // until the list replaces it
+			return v.revision
+		}
+		if !follows {
 			v.linked = true
 			return v.revision - 1
 		}
@@ -156,16 +168,17 @@ func (l *life) endBy(revision int64) {
 	}
 }
 
-// search looks for the objects of a key or of the whole type that existed only within a gap, and then settles them.
+// search looks for the objects of a key or of the whole type that existed only within a gap, and then dates the deletions.
 func (t *table) search(ctx context.Context, span past.Span) error {
 	j, part, samples := t.journal, t.scope, int64(typeSamples)
 	if isKey(span) {
 		part, samples = t.scopeOf(span), keySamples
 	}
 	looks := map[look]bool{}
-	for _, g := range j.gaps {
-		for i := range samples {
-			if revision := g.from + (g.to-g.from)*(i+1)/(samples+1); !j.knows(revision) && !j.searched[t.key(part)] {
+	for _, g := range j.gaps(t.source.compacted.Load()) {
+		step, rest := (g.to-g.from)/(samples+1), (g.to-g.from)%(samples+1)
+		for i := int64(1); i <= samples; i++ {
+			if revision := g.from + step*i + rest*i/(samples+1); !j.knows(revision) && !j.searched[t.key(part)] {
 				looks[look{part, revision}] = true
 			}
 		}
@@ -174,7 +187,38 @@ func (t *table) search(ctx context.Context, span past.Span) error {
 	if _, err := t.lookAt(ctx, slices.Collect(maps.Keys(looks))); err != nil {
 		return err
 	}
-	return t.settle(ctx, span)
+	return t.date(ctx, span, nil)
+}
+
+// searchGaps finds the deletions of a span that no watch has shown. What a namespace or a definition had is listed just
+// before its deletion, and needs no dates of its own. What other deletions took with them is looked for just before those.
+func (s *Source) searchGaps(ctx context.Context, tables []*table, span past.Span, several bool) error {
+	s.searching.Lock()
+	defer s.searching.Unlock()
+	var err error
+	step := func(tables []*table, do func(context.Context, *table) error) {
+		if err == nil {
+			err = eachJournal(ctx, tables, several, do)
+		}
+	}
+	step(tables, func(ctx context.Context, t *table) error { return t.listOldest(ctx) })
+	holding := slices.DeleteFunc(slices.Clone(tables), func(t *table) bool { return !several || t.folder != namespaces && t.name() != definitions })
+	step(holding, func(ctx context.Context, t *table) error { return t.search(ctx, span) })
+	holders := holdersIn(holding)
+	step(tables, func(ctx context.Context, t *table) error { return t.searchAfter(ctx, span, holders) })
+	bursts := burstsIn(tables, span)
+	step(tables, func(ctx context.Context, t *table) error { return t.searchBefore(ctx, span, bursts) })
+	writes := revisionsIn(tables)
+	step(tables, func(ctx context.Context, t *table) error { return t.date(ctx, span, writes) })
+	if err != nil {
+		return err
+	}
+	for t := range journalsOf(tables) {
+		for l := range t.journal.in(span) {
+			l.endBy(l.gone)
+		}
+	}
+	return nil
 }
 
 // holder is a namespace or a definition whose deletion has begun.
@@ -184,49 +228,19 @@ type holder struct {
 	stretch      // of its deletion
 }
 
-// searchAll is search for many types. What a namespace or a definition had is listed just before its deletion, and needs no
-// dates of its own. What other deletions took with them is looked for just before those.
-func (s *Source) searchAll(ctx context.Context, tables []*table) error {
-	var holders []holder
-	for _, t := range tables {
-		if t.folder != Prefix+"namespaces/" && t.resource.Resource != definitions {
-			continue
-		}
-		err := t.locked(func() error {
-			err := t.search(ctx, below(t.folder))
-			for l := range t.journal.in(below(t.folder)) {
-				if l.began() > t.journal.floor {
-					holders = append(holders, holder{l.name, t.resource.Resource == definitions, stretch{l.began() - 1, cmp.Or(l.gone, t.journal.head)}})
-				}
-			}
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	err := eachLocked(ctx, tables, func(ctx context.Context, t *table) error {
-		if err := t.empty(ctx, holders); err != nil {
-			return err
-		}
-		return t.search(ctx, below(t.folder))
-	})
-	if err != nil {
-		return err
-	}
-	bursts := burstsIn(tables)
-	return eachLocked(ctx, tables, func(ctx context.Context, t *table) error {
-		for _, revision := range bursts {
-			if err := t.reach(ctx, revision); err != nil && !errors.Is(err, past.ErrForgotten) {
-				return err
+func holdersIn(tables []*table) (holders []holder) {
+	for t := range journalsOf(tables) {
+		for l := range t.journal.in(below(t.folder)) {
+			if l.began() > t.source.compacted.Load() {
+				holders = append(holders, holder{l.name, t.folder != namespaces, stretch{l.began() - 1, cmp.Or(l.gone, t.journal.head)}})
 			}
 		}
-		return t.settle(ctx, below(t.folder))
-	})
+	}
+	return holders
 }
 
-// empty lists what holders had of the type, and dates its removal by theirs.
-func (t *table) empty(ctx context.Context, holders []holder) error {
+// searchAfter lists what holders had of the type, and dates its removal by theirs. It then searches for the other deletions.
+func (t *table) searchAfter(ctx context.Context, span past.Span, holders []holder) error {
 	for _, h := range holders {
 		part := scope{namespace: h.name}
 		switch {
@@ -235,54 +249,76 @@ func (t *table) empty(ctx context.Context, holders []holder) error {
 		case h.isDefinition, !t.namespaced, t.scope.namespace != "" && t.scope.namespace != h.name:
 			continue
 		}
-		if !t.journal.knows(h.from) {
+		if done := fmt.Sprint(h.name, " before ", h.from); !t.journal.knows(h.from) && !t.journal.searched[done] {
 			if _, err := t.lookAt(ctx, []look{{part, h.from}}); err != nil {
 				return err
 			}
+			t.journal.searched[done] = true
 		}
 		for _, e := range t.journal.at(below(t.key(part)), h.from) {
 			e.until = max(e.until, h.from)
 			e.endBy(h.to)
 		}
 	}
-	return nil
+	return t.search(ctx, span)
 }
 
-// burstsIn returns the revisions just before the newest series of deletions. Controllers' own deletions begin none.
-func burstsIn(tables []*table) (bursts []int64) {
+// searchBefore lists the type at some revisions, and dates the deletions that this shows.
+func (t *table) searchBefore(ctx context.Context, span past.Span, revisions []int64) error {
+	for _, revision := range revisions {
+		if err := t.reach(ctx, revision); err != nil && !errors.Is(err, past.ErrForgotten) {
+			return err
+		}
+	}
+	return t.date(ctx, span, nil)
+}
+
+// burstsIn returns the revisions just before some series of deletions. Controllers' own deletions begin none.
+func burstsIn(tables []*table, span past.Span) (bursts []int64) {
+	if isKey(span) {
+		return nil
+	}
 	var began []int64
-	for _, t := range tables {
-		t.mu.Lock()
-		for l := range t.journal.in(below(t.folder)) {
-			if l.began() > t.journal.floor && !l.last().controlled {
+	for t := range journalsOf(tables) {
+		for l := range t.journal.in(span) {
+			if l.began() > t.source.compacted.Load() && !l.last().controlled {
 				began = append(began, l.began())
 			}
 		}
-		t.mu.Unlock()
 	}
-	slices.Sort(began)
-	for i, revision := range slices.Backward(began) {
-		if len(bursts) < mostBursts && (i == 0 || revision-began[i-1] > burstPause) {
-			bursts = append(bursts, revision-1)
-		}
+	for _, revision := range afterLongestPauses(began, mostBursts) {
+		bursts = append(bursts, revision-1)
 	}
 	return bursts
 }
 
-func (t *table) locked(do func() error) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return do()
+// afterLongestPauses returns at most count of some revisions: the first, and those that are furthest from the one before.
+func afterLongestPauses(revisions []int64, count int) []int64 {
+	revisions = slices.Compact(slices.Sorted(slices.Values(revisions)))
+	pauses := map[int64]int64{}
+	for i, revision := range revisions {
+		pauses[revision] = math.MaxInt64
+		if i > 0 {
+			pauses[revision] = revision - revisions[i-1]
+		}
+	}
+	revisions = slices.DeleteFunc(revisions, func(revision int64) bool { return pauses[revision] == 1 }) // nothing lies between them
+	slices.SortFunc(revisions, func(a, b int64) int { return cmp.Or(cmp.Compare(pauses[b], pauses[a]), cmp.Compare(b, a)) })
+	return revisions[:min(len(revisions), count)]
 }
 
-// eachLocked is each for the tables that have a journal, with their locks.
-func eachLocked(ctx context.Context, tables []*table, do func(context.Context, *table) error) error {
-	return each(ctx, tables, func(ctx context.Context, t *table) error {
-		return t.locked(func() error {
-			if t.journal == nil {
-				return nil
+// revisionsIn returns the known revisions of all writes and removals, in order.
+func revisionsIn(tables []*table) (revisions []int64) {
+	for t := range journalsOf(tables) {
+		for l := range t.journal.in(below(t.folder)) {
+			for _, v := range l.versions {
+				revisions = append(revisions, v.revision)
 			}
-			return do(ctx, t)
-		})
-	})
+			if l.gone > 0 && !l.undated() {
+				revisions = append(revisions, l.gone)
+			}
+		}
+	}
+	slices.Sort(revisions)
+	return revisions
 }

@@ -8,8 +8,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
-// This part of the package lets many queries share their lists.
-
 // Newest implements [past.Source].
 func (s *Source) Newest(ctx context.Context, keys []string) (map[string]past.KeyValue, error) {
 	queries := make([]past.Query, len(keys))
@@ -32,7 +30,8 @@ type question struct {
 }
 
 // RangeMany keeps [past.RangeAll] fast. A span of several keys within a type that can't be read has none.
-// A guess gets no answer, because it would cost a request of its own.
+// A guess gets no answer, because it would cost a request of its own. Nor does a question about an earlier revision whose
+// type fails now, and [Source.Unread] names that.
 func (s *Source) RangeMany(ctx context.Context, queries []past.Query) ([][]past.KeyValue, error) {
 	questions, byTable := make([]*question, len(queries)), map[*table][]*question{}
 	for i, query := range queries {
@@ -40,7 +39,7 @@ func (s *Source) RangeMany(ctx context.Context, queries []past.Query) ([][]past.
 		if query.Guess {
 			continue
 		}
-		tables, err := s.within(query.Span)
+		tables, _, err := s.within(query.Span)
 		if err != nil && isKey(query.Span) {
 			return nil, err
 		}
@@ -52,7 +51,7 @@ func (s *Source) RangeMany(ctx context.Context, queries []past.Query) ([][]past.
 			byTable[t] = append(byTable[t], questions[i])
 		}
 	}
-	err := eachLocked(ctx, slices.Collect(maps.Keys(byTable)), func(ctx context.Context, t *table) error {
+	err := eachJournal(ctx, slices.Collect(maps.Keys(byTable)), true, func(ctx context.Context, t *table) error {
 		if err := t.readAhead(ctx, byTable[t]); err != nil {
 			return err
 		}
@@ -75,13 +74,10 @@ func (s *Source) answer(ctx context.Context, q *question) error {
 	if q.missing {
 		return nil
 	}
-	for kv, err := range s.Range(ctx, q.Span, q.Revision) {
-		if err != nil {
-			return err
-		}
+	return s.read(ctx, q.Span, q.Revision, q.Revision > 0, func(kv past.KeyValue) bool {
 		q.answer = append(q.answer, kv)
-	}
-	return nil
+		return true
+	})
 }
 
 // readAhead puts the values into the journal that questions about earlier revisions need.
@@ -91,7 +87,7 @@ func (t *table) readAhead(ctx context.Context, questions []*question) error {
 		if q.Revision == 0 || q.KeysOnly {
 			continue
 		}
-		some, err := t.entries(ctx, q.Span, q.Revision)
+		some, err := t.entries(ctx, q.Span, q.Revision, true)
 		if err != nil {
 			return err
 		}
@@ -103,15 +99,15 @@ func (t *table) readAhead(ctx context.Context, questions []*question) error {
 // findMissing answers with one list of names for those keys that don't exist now, if that is cheaper than a request for each.
 func (t *table) findMissing(ctx context.Context, questions []*question) error {
 	questions = slices.DeleteFunc(slices.Clone(questions), func(q *question) bool { return q.Revision > 0 || !isKey(q.Span) })
-	if len(questions) < 2 || len(questions)*objectsPerLook < len(t.journal.lives) {
+	if len(questions) < 2 || len(questions)*t.objectsPerLook() < len(t.journal.lives) {
 		return nil
 	}
-	all, err := t.collect(ctx, t.scope, 0)
-	if err != nil {
-		return err
+	all, err := t.present(ctx)
+	if err != nil { // each key is asked for then
+		return ctx.Err()
 	}
 	exists := map[string]bool{}
-	for _, s := range all {
+	for _, s := range all.objects {
 		exists[s.key] = true
 	}
 	for _, q := range questions {

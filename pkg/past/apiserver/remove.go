@@ -19,7 +19,7 @@ func (s *Source) Remove(ctx context.Context, kv past.KeyValue) error {
 	if err != nil {
 		return err
 	}
-	tables, err := s.within(below(kv.Key))
+	tables, _, err := s.within(below(kv.Key))
 	if err != nil || len(tables) == 0 {
 		return err
 	}

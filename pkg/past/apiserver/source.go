@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/metadata"
@@ -24,18 +23,20 @@ import (
 // Prefix is that of all keys of a [Source].
 const Prefix = "/registry/"
 
-// These limit the load on the API server. Its flow control counts a watch only until that has started.
-const (
-	mostRequests = 8
-	mostWatches  = 128
-)
-
 // Options configure [Open].
 type Options struct {
 	// Namespace is read of those types that the user may not list in all namespaces.
 	Namespace string
+	// Within is the only namespace to read, together with the cluster-scoped types. If it is empty, all are read.
+	Within string
 	// Only is the one object to read, with its group in the API. If it is zero, all are read.
 	Only registry.Object
+	// OneState means that the caller reads single types at one revision, and probably doesn't call [Source.Follow].
+	OneState bool
+	// Deletions means that the caller looks for deleted objects. The history then begins with the oldest change of any type.
+	// A version that neither etcd nor the watch cache has is replaced by the next one that is known, and
+	// [Source.Forgotten] names the types of which deletions may be missing.
+	Deletions bool
 }
 
 // Source is a [past.Source] that asks an API server. Several goroutines may use it.
@@ -44,23 +45,30 @@ type Source struct {
 	objects   dynamic.Interface
 	names     metadata.Interface
 	discovery discovery.DiscoveryInterface
-	requests  chan struct{} // has an element for each that is under way
-	bytes     atomic.Int64  // of the values in memory
-	looks     atomic.Int64  // the lists that gaps have needed
-	stale     atomic.Bool   // the present is known to differ from head
+	reference *table // its revisions are those of the source
 
-	mu          sync.Mutex
-	tables      []*table // sorted by their keys; the slice is replaced, and never changed
-	silent      []*past.UnreadError
-	reference   *table // its revisions are those of the source
-	floor, head int64
+	requests  chan struct{} // has an element for each that is under way
+	largePage chan struct{} // has an element while a page of large objects is read
+	bytes     atomic.Int64  // of the values in memory
+	ahead     atomic.Int64  // nanoseconds by which the API server's clock is ahead of this machine's
+
+	floor, head atomic.Int64 // see Bounds
+	stale       atomic.Bool  // the present is known to differ from head
+	compacted   atomic.Int64 // the oldest revision that can be listed
+	compacting  sync.Mutex   // is held during the search for that revision
+	searching   sync.Mutex   // is held while gaps are searched
+
+	mu     sync.Mutex
+	tables []*table // sorted by their keys; the slice is replaced, and never changed
+	silent []*past.UnreadError
 }
 
-// Open finds the types that the user may list, and the revisions that the API server can still show.
+// Open finds the types that the user may list, and the revisions that etcd still has.
 func Open(ctx context.Context, config *rest.Config, o Options) (*Source, error) {
+	s := &Source{options: o, requests: make(chan struct{}, mostRequests), largePage: make(chan struct{}, 1)}
 	config = rest.CopyConfig(config)
 	config.QPS = -1 // mostRequests is the limit, and client-go waits when the API server asks for that
-	s := &Source{options: o, requests: make(chan struct{}, mostRequests)}
+	config.Wrap(s.readHeaders)
 	var errs [3]error
 	s.objects, errs[0] = dynamic.NewForConfig(config)
 	s.names, errs[1] = metadata.NewForConfig(config)
@@ -71,31 +79,11 @@ func Open(ctx context.Context, config *rest.Config, o Options) (*Source, error) 
 	if _, err := s.addTypes(ctx); err != nil {
 		return nil, err
 	}
-	s.floor = 1
-	return s, s.raiseFloor(ctx, s.reference)
-}
-
-// raiseFloor searches for the oldest revision at which a type can be listed. From Kubernetes 1.34 on, an API server may
-// still have some types in memory for a revision that etcd has compacted.
-func (s *Source) raiseFloor(ctx context.Context, t *table) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	high, err := t.revision(ctx, 0)
-	if err == nil {
-		_, err = t.revision(ctx, high)
+	if err := s.findCompaction(ctx, 0); err != nil {
+		return nil, err
 	}
-	low := s.floor
-	for middle := low; err == nil && low < high; middle = low + (high-low)/2 {
-		if _, err = t.revision(ctx, middle); errors.Is(err, past.ErrForgotten) {
-			low, err = middle+1, nil
-		} else {
-			high = middle
-		}
-	}
-	if err == nil {
-		s.floor, s.head = low, max(s.head, low)
-	}
-	return err
+	s.floor.Store(min(s.compacted.Load(), s.head.Load()))
+	return s, nil
 }
 
 // Bounds implements [past.Source].
@@ -108,44 +96,72 @@ func (s *Source) Bounds(ctx context.Context) (floor, head int64, err error) {
 			s.stale.Store(true)
 			return 0, 0, err
 		}
-		s.head = head
+		s.head.Store(head)
 	}
-	return s.floor, s.head, nil
+	return s.floor.Load(), s.head.Load(), nil
 }
 
-// Refresh moves the newest revision to the present, and adds the types that are served since the last call.
+// Refresh moves the newest revision to the present, and adds the types that are served since the last call. Types whose
+// requests have failed are asked again.
 func (s *Source) Refresh(ctx context.Context) error {
+	for _, t := range s.all() {
+		t.stalled.Store(false)
+	}
 	added, err := s.addTypes(ctx)
 	if err != nil {
 		return err
 	}
-	_, head, err := s.Bounds(ctx)
-	if err != nil {
-		return err
-	}
-	return each(ctx, s.followed(added), func(ctx context.Context, t *table) error { return t.follow(ctx, head, head) })
+	return s.followAll(ctx, added)
 }
 
-// Unread returns the types that were left out, by their names.
+// Unread returns the types that were left out, or were read only in part, by their names.
 func (s *Source) Unread() []*past.UnreadError {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	unread := slices.Clone(s.silent)
 	for _, t := range s.tables {
-		if t.unread != nil && !t.transient() {
-			unread = append(unread, t.unread)
+		if failure := t.unread.Load(); failure != nil && !t.transient() {
+			unread = append(unread, failure)
 		}
 	}
 	slices.SortFunc(unread, func(a, b *past.UnreadError) int { return strings.Compare(a.Type, b.Type) })
 	return unread
 }
 
-// Namespace returns the only namespace of which some types are read, or "" if the user may list them everywhere.
+// Namespace returns the only namespace in which the user may list some types, or "" if no type has such a limit.
 func (s *Source) Namespace() string {
 	if len(s.Confined()) > 0 {
 		return s.options.Namespace
 	}
 	return ""
+}
+
+// Confined returns the types of which only the namespace of [Source.Namespace] is read, although all were asked for.
+func (s *Source) Confined() (types []string) {
+	for _, t := range followed(s.all()) {
+		if t.confined {
+			types = append(types, t.name())
+		}
+	}
+	return types
+}
+
+// Check returns an error unless all objects of a CustomResourceDefinition are read.
+func (s *Source) Check(definition string) error {
+	for _, t := range s.all() {
+		switch failure := t.unread.Load(); {
+		case t.name() != definition:
+		case failure != nil:
+			return failure
+		case t.confined:
+			return fmt.Errorf("you may list only those in namespace %s", t.scope.namespace)
+		case t.scope.namespace != "":
+			return fmt.Errorf("only those in namespace %s are read", t.scope.namespace)
+		default:
+			return nil
+		}
+	}
+	return fmt.Errorf("the API server doesn't serve %s yet", definition)
 }
 
 func (s *Source) all() []*table {
@@ -155,22 +171,21 @@ func (s *Source) all() []*table {
 }
 
 // followed returns those tables that a read of several types has.
-func (s *Source) followed(tables []*table) []*table {
-	return slices.DeleteFunc(slices.Clone(tables), func(t *table) bool { return t.unread != nil || t.transient() && t.scope.name == "" })
+func followed(tables []*table) []*table {
+	return slices.DeleteFunc(slices.Clone(tables), func(t *table) bool { return t.omitted.Load() || t.transient() && t.scope.name == "" })
 }
 
 // within returns the tables that a span reaches into. There is an error if that is one, which can't be read.
-func (s *Source) within(span past.Span) ([]*table, error) {
-	var found []*table
+func (s *Source) within(span past.Span) (found []*table, several bool, err error) {
 	for _, t := range s.all() {
 		switch all := below(t.folder); {
 		case all.From <= span.From && span.End <= all.End:
-			return []*table{t}, t.check(span)
+			return []*table{t}, false, t.check(span)
 		case all.From < span.End && span.From < all.End:
 			found = append(found, t)
 		}
 	}
-	return s.followed(found), nil
+	return followed(found), true, nil
 }
 
 // below returns the span of a key, or of all that begin with it if it ends with a slash.
@@ -194,39 +209,29 @@ func each[T any](ctx context.Context, all []T, do func(context.Context, T) error
 	return group.Wait()
 }
 
-// explain returns the error of a request for a type at a revision.
-func explain(resource schema.GroupVersionResource, revision int64, err error) error {
-	switch {
-	case apierrors.IsResourceExpired(err), apierrors.IsGone(err):
-		return fmt.Errorf("%w: it was compacted beyond %d", past.ErrForgotten, revision)
-	case revision == 0:
-		return fmt.Errorf("list %s: %w", resource.GroupResource(), err)
-	}
-	return fmt.Errorf("list %s at revision %d: %w", resource.GroupResource(), revision, err)
-}
-
-// Confined returns the types of which only the namespace of [Source.Namespace] is read.
-func (s *Source) Confined() (types []string) {
-	for _, t := range s.followed(s.all()) {
-		if t.scope.namespace != "" {
-			types = append(types, t.name())
-		}
-	}
-	return types
-}
-
-// Check returns an error unless all objects of a CustomResourceDefinition are read.
-func (s *Source) Check(definition string) error {
-	for _, t := range s.all() {
-		switch {
-		case t.name() != definition:
-		case t.unread != nil:
-			return t.unread
-		case t.scope.namespace != "":
-			return fmt.Errorf("you may list only those in namespace %s", t.scope.namespace)
-		default:
+// eachJournal calls do side by side for the tables that have a journal, with their locks. With several, a type that fails
+// stops only itself.
+func eachJournal(ctx context.Context, tables []*table, several bool, do func(context.Context, *table) error) error {
+	return each(ctx, tables, func(ctx context.Context, t *table) error {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if t.journal == nil {
 			return nil
 		}
+		return t.tolerate(do(ctx, t), several)
+	})
+}
+
+// journalsOf yields the tables that have a journal, each with its lock.
+func journalsOf(tables []*table) iter.Seq[*table] {
+	return func(yield func(*table) bool) {
+		for _, t := range tables {
+			t.mu.Lock()
+			more := t.journal == nil || yield(t)
+			t.mu.Unlock()
+			if !more {
+				return
+			}
+		}
 	}
-	return fmt.Errorf("the API server doesn't serve %s yet", definition)
 }

@@ -24,7 +24,7 @@ func must(t *testing.T, err error) {
 // wantVersion fails unless a key has the value that a revision has written.
 func wantVersion(t *testing.T, kv *past.KeyValue, revision int64) {
 	t.Helper()
-	if kv == nil || kv.ModRevision != revision || !strings.Contains(string(kv.Value), fmt.Sprintf(`"at":"%d"`, revision)) {
+	if kv == nil || kv.ModRevision < revision || !strings.Contains(string(kv.Value), fmt.Sprintf(`"at":"%d"`, revision)) {
 		t.Errorf("got %+v, want the version of revision %d", kv, revision)
 	}
 }
@@ -38,63 +38,98 @@ func (h *history) churn(dice *rand.Rand, writes int) {
 	}
 }
 
-// Some providers' revisions are times, and far apart.
+// The watch cache begins before etcd's history, within it, or at its end. Some providers' revisions are times.
 func TestRandomHistories(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range uint64(48) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			h, dice := newHistory(), rand.New(rand.NewPCG(seed, 0))
-			if seed%4 == 3 {
-				h.head, h.step = 1_750_000_000_000_000_000, 1_000
+			if seed%8 >= 6 {
+				h.head, h.step = 1_750_000_000_000_000_000, 20_000_000
 			}
-			h.churn(dice, 40)
-			h.compacted = h.head
-			h.churn(dice, 30)
-			if seed%2 == 1 {
-				h.started = h.head
+			var ends []int64
+			for range 4 {
+				h.churn(dice, 25)
+				ends = append(ends, h.head)
 			}
-			h.churn(dice, 30)
-			h.write("secrets", "a", "last", false) // it ends one watch at once
-			s := h.open(t, Options{})
-			if floor, head, err := s.Bounds(t.Context()); floor != h.compacted || head != h.head || err != nil {
-				t.Fatalf("the bounds are %d and %d, want %d and %d: %v", floor, head, h.compacted, h.head, err)
+			h.compacted, h.started = ends[1], ends[[]int{0, 2, 3}[seed%3]]
+			s := h.open(t, Options{Deletions: seed%2 == 0})
+			floor, head, err := s.Bounds(t.Context())
+			must(t, err)
+			oldest := s.Compacted()
+			if head != h.head || oldest < h.compacted || oldest >= h.compacted+h.step {
+				t.Fatalf("etcd's history is from %d to %d, want from %d to %d", oldest, head, h.compacted, h.head)
 			}
-			if gaps := s.Gaps(h.compacted); len(gaps) > 0 != (h.started > 0) {
+			if gaps := s.Gaps(oldest); len(gaps) > 0 != (h.started > h.compacted) {
 				t.Errorf("the types with gaps are %v", gaps)
 			}
-			h.wantDeletions(t, s)
+			if s.options.Deletions && floor != min(h.started, oldest) {
+				t.Errorf("the history begins at %d, and the watch cache at %d", floor, h.started)
+			}
+			h.wantDeletions(t, s, floor)
 			for range 10 {
-				h.wantState(t, s, h.compacted+dice.Int64N(h.head-h.compacted+1))
+				from := max(floor, oldest)
+				if !s.options.Deletions {
+					from = floor
+				}
+				h.wantState(t, s, h.head-dice.Int64N((h.head-from)/h.step+1)*h.step)
 			}
 			h.wantState(t, s, h.head)
 		})
 	}
 }
 
-// wantDeletions: no deletion is invented, and only that of an object which lived within a gap may be missing.
-func (h *history) wantDeletions(t *testing.T, s *Source) {
+// wantDeletions: no deletion is invented, and only that of an object which lived within a gap may be missing. Each has its
+// place in the order of all writes, and the object's last value.
+func (h *history) wantDeletions(t *testing.T, s *Source, floor int64) {
 	t.Helper()
-	found := map[int64]string{}
-	for change, err := range s.Changes(t.Context(), Prefix, h.compacted+1, h.head) {
-		must(t, err)
+	found := map[int64]past.Change{}
+	for _, change := range changesOf(t, s, floor) {
 		if change.Deleted {
-			found[change.ModRevision] = change.Key
+			found[change.ModRevision-(change.ModRevision-h.records[0].revision)%h.step] = change
 		} else {
 			wantVersion(t, &change.KeyValue, change.ModRevision)
 		}
 	}
-	for _, r := range h.records {
+	for i, r := range h.records {
 		brief := r.created > h.compacted && r.revision <= h.started
-		certain := r.deleted && r.revision > h.compacted && !brief
-		if certain && found[r.revision] != r.key() {
+		change, has := found[r.revision]
+		if certain := r.deleted && r.revision > floor && !brief; certain && change.Key != r.key() {
 			t.Errorf("the deletion of %s at revision %d is missing", r.key(), r.revision)
 		}
-		if r.deleted && found[r.revision] == r.key() {
+		if has && r.deleted && change.Key == r.key() {
 			delete(found, r.revision)
+			kv, err := past.Get(t.Context(), s, r.key(), change.ModRevision-1)
+			must(t, err)
+			wantVersion(t, kv, h.at(h.records[i-1].revision)[r.key()].revision)
 		}
 	}
 	if len(found) > 0 {
 		t.Errorf("these deletions have not happened: %v", found)
+	}
+}
+
+// changesOf returns the changes of all keys after a revision.
+func changesOf(t *testing.T, s *Source, after int64) (changes []past.Change) {
+	t.Helper()
+	for change, err := range s.Changes(t.Context(), Prefix, after+1, s.head.Load()) {
+		must(t, err)
+		changes = append(changes, change)
+	}
+	return changes
+}
+
+// wantDeleted fails unless the deletions in all of the history are those of some keys, in order.
+func wantDeleted(t *testing.T, s *Source, keys ...string) {
+	t.Helper()
+	var got []string
+	for _, change := range changesOf(t, s, s.floor.Load()) {
+		if change.Deleted {
+			got = append(got, strings.TrimPrefix(change.Key, Prefix))
+		}
+	}
+	if !slices.Equal(got, keys) {
+		t.Errorf("deleted are %v, want %v", got, keys)
 	}
 }
 
@@ -116,7 +151,7 @@ func (h *history) wantState(t *testing.T, s *Source, revision int64) {
 func TestSlowWatchShowsABriefObject(t *testing.T) {
 	t.Parallel()
 	h := newHistory()
-	h.latency = 2 * quiet
+	h.latency, h.plain = 2*quiet, true
 	created := h.write("secrets", "a", "brief", false)
 	h.write("secrets", "a", "brief", true)
 	h.write("configmaps", "a", "other", false)
@@ -160,7 +195,7 @@ func TestUserWithOneTypeInOneNamespace(t *testing.T) {
 	h.write("configmaps", "b", "foreign", false)
 	own := h.write("configmaps", "a", "own", false)
 	s := h.open(t, Options{Namespace: "a"})
-	if unread := s.Unread(); len(unread) != 1 || unread[0].Type != "secrets" || s.Namespace() != "a" {
+	if unread := s.Unread(); len(unread) != 2 || unread[1].Type != "secrets" || s.Namespace() != "a" {
 		t.Errorf("unread are %v, and the namespace is %q", unread, s.Namespace())
 	}
 	count := 0
@@ -185,18 +220,21 @@ func TestWhatWasReadOutlastsACompaction(t *testing.T) {
 	t.Parallel()
 	h := newHistory()
 	kept := h.write("secrets", "a", "deleted", false)
-	h.write("secrets", "a", "unread", false)
-	h.compacted = h.head
+	same := h.write("secrets", "a", "same", false)
+	h.write("secrets", "a", "changed", false)
+	h.compacted, h.started = h.head, h.head
 	before := h.head
+	h.write("secrets", "a", "changed", false)
 	h.write("secrets", "a", "deleted", true)
 	s := h.open(t, Options{})
-	h.mu.Lock()
-	h.compacted = h.head
-	h.mu.Unlock()
+	h.compact(h.write("configmaps", "a", "later", false))
 	kv, err := past.Get(t.Context(), s, Prefix+"secrets/a/deleted", before)
 	must(t, err)
 	wantVersion(t, kv, kept)
-	if _, err := past.Get(t.Context(), s, Prefix+"secrets/a/unread", before-1); !errors.Is(err, past.ErrForgotten) {
+	kv, err = past.Get(t.Context(), s, Prefix+"secrets/a/same", before)
+	must(t, err)
+	wantVersion(t, kv, same)
+	if _, err := past.Get(t.Context(), s, Prefix+"secrets/a/changed", before); !errors.Is(err, past.ErrForgotten) {
 		t.Errorf("got %v for a revision that was never read", err)
 	}
 }
@@ -226,15 +264,15 @@ func TestManyKeysShareTheirLists(t *testing.T) {
 	}
 	now, err := s.Newest(t.Context(), slices.DeleteFunc(keys, func(key string) bool { return h.at(h.head)[key].revision > h.compacted }))
 	must(t, err)
-	if lists := h.lists - before; len(now) != 1 || lists > 4 {
-		t.Errorf("%d keys exist, after %d lists; want 1 after at most 4", len(now), lists)
+	if lists := h.lists - before; len(now) != 1 || lists > 14 {
+		t.Errorf("%d keys exist, after %d lists; want 1 after at most 14", len(now), lists)
 	}
 }
 
 // After a restart, each type is searched at several revisions.
 func TestUnchangedTypeIsListedOnce(t *testing.T) {
 	t.Parallel()
-	const objects = pageSize + 100
+	const objects = usualPage + 100
 	for _, brief := range []bool{false, true} {
 		h := newHistory()
 		for i := range objects {

@@ -13,13 +13,10 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery"
-	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
-
-// This part of the package finds the types, and how much of each the user may read.
 
 // errElsewhere is the cause of a [past.UnreadError] for a type whose revisions are not those of the others.
 var errElsewhere = errors.New("they are stored elsewhere, by an aggregated API server or in another etcd")
@@ -27,10 +24,8 @@ var errElsewhere = errors.New("they are stored elsewhere, by an aggregated API s
 // IsElsewhere reports whether a type is not read because another etcd or API server has it.
 func IsElsewhere(unread *past.UnreadError) bool { return errors.Is(unread, errElsewhere) }
 
-const (
-	definitionGroup = "apiextensions.k8s.io"
-	definitions     = "customresourcedefinitions"
-)
+// typesOf begins the name of a group that doesn't say which types it has.
+const typesOf = "the types of "
 
 // addTypes adds a table for each type that has none yet, and returns those. It also moves head to the present.
 func (s *Source) addTypes(ctx context.Context) ([]*table, error) {
@@ -66,7 +61,7 @@ func (s *Source) discover(ctx context.Context) (tables []*table, silent []*past.
 	}
 	for version, cause := range failed {
 		if !strings.HasSuffix(version.Group, "metrics.k8s.io") { // it stores nothing
-			silent = append(silent, &past.UnreadError{Type: "the types of " + version.String(), Namespaced: true, Err: cause})
+			silent = append(silent, &past.UnreadError{Type: typesOf + version.String(), Namespaced: true, Err: cause})
 		}
 	}
 	byFolder := map[string]*table{}
@@ -96,6 +91,8 @@ func (s *Source) newTable(groupVersion string, r metav1.APIResource) *table {
 	t := &table{source: s, resource: version.WithResource(r.Name), namespaced: r.Namespaced}
 	t.folder = registry.Key(Prefix, version.Group, registry.Object{Resource: r.Name})
 	switch only := s.options.Only; {
+	case only.Name == "" && t.namespaced && t.folder != leases: // the control plane's Leases show the time
+		t.scope.namespace = s.options.Within
 	case only.Name == "":
 	case t.folder == registry.Key(Prefix, only.Group, registry.Object{Resource: only.Resource}):
 		t.scope = scope{only.Namespace, only.Name}
@@ -118,12 +115,7 @@ func (t *table) doubt() int {
 	return 1
 }
 
-func (t *table) custom() bool {
-	group := t.resource.Group
-	return !scheme.Scheme.IsGroupRegistered(group) && group != definitionGroup && group != "apiregistration.k8s.io"
-}
-
-// markAggregated leaves out the types of other API servers. If the user may not see which those are, their revisions show it.
+// markAggregated leaves out the types of other API servers. If it can't be read which those are, their revisions show it.
 func (s *Source) markAggregated(ctx context.Context, tables []*table) error {
 	services := schema.GroupVersionResource{Group: "apiregistration.k8s.io", Version: "v1", Resource: "apiservices"}
 	var list *unstructured.UnstructuredList
@@ -131,11 +123,8 @@ func (s *Source) markAggregated(ctx context.Context, tables []*table) error {
 		list, err = s.objects.Resource(services).List(ctx, metav1.ListOptions{})
 		return err
 	})
-	if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
-		return nil
-	}
 	if err != nil {
-		return explain(services, 0, err)
+		return ctx.Err()
 	}
 	aggregated := map[string]bool{}
 	for _, service := range list.Items {
@@ -150,10 +139,10 @@ func (s *Source) markAggregated(ctx context.Context, tables []*table) error {
 	return nil
 }
 
-// firstReadable returns the first table that the user may list.
+// firstReadable returns the first table that can be listed.
 func firstReadable(ctx context.Context, tables []*table) (*table, error) {
 	for _, t := range tables {
-		if _, err := t.probe(ctx); err != nil || t.unread == nil {
+		if err := t.probe(ctx, false); err != nil || !t.omitted.Load() {
 			return t, err
 		}
 		if t.scope.name != "" {
@@ -163,7 +152,7 @@ func firstReadable(ctx context.Context, tables []*table) (*table, error) {
 	if len(tables) == 0 {
 		return nil, errors.New("the API server has no such type")
 	}
-	return nil, tables[0].unread
+	return nil, tables[0].unread.Load()
 }
 
 // probeAll finds out which of the tables can be read. The revision of a list is etcd's at some moment during the request, so
@@ -173,9 +162,12 @@ func (s *Source) probeAll(ctx context.Context, tables []*table) error {
 	if err != nil {
 		return err
 	}
-	err = each(ctx, tables, func(ctx context.Context, t *table) (err error) {
-		t.probed, err = t.probe(ctx)
-		return err
+	s.head.Store(before)
+	if len(tables) == 0 {
+		return nil
+	}
+	err = each(ctx, tables, func(ctx context.Context, t *table) error {
+		return t.probe(ctx, !s.options.OneState && (!t.transient() || t.scope.name != ""))
 	})
 	if err != nil {
 		return err
@@ -185,41 +177,50 @@ func (s *Source) probeAll(ctx context.Context, tables []*table) error {
 		return err
 	}
 	for _, t := range tables {
-		if t.unread == nil && (t.probed < before || t.probed > after) {
+		if !t.omitted.Load() && (t.probed < before || t.probed > after) {
 			t.leaveOut(errElsewhere)
 		}
 	}
-	s.head = after
 	return nil
 }
 
-// probe chooses the scope and the version of a table, or leaves it out. It returns the revision of a list.
-func (t *table) probe(ctx context.Context) (revision int64, err error) {
-	if t.unread != nil {
-		return 0, nil
+// probe chooses the scope and the version of a table with a first list, or leaves the table out. If that list is whole, the
+// journal needs no other.
+func (t *table) probe(ctx context.Context, whole bool) error {
+	if t.omitted.Load() {
+		return nil
 	}
 	t.preferStored(ctx)
-	revision, err = t.revision(ctx, 0)
+	list := func() (err error) {
+		if !whole {
+			t.probed, err = t.revision(ctx, 0)
+			return err
+		}
+		all, err := t.present(ctx)
+		if err == nil {
+			t.probed, t.first = all.revision, &all
+		}
+		return err
+	}
+	err := list()
 	if apierrors.IsForbidden(err) && t.namespaced && t.scope.namespace == "" {
-		t.scope.namespace = t.source.options.Namespace
-		revision, err = t.revision(ctx, 0)
+		t.scope.namespace, t.confined = t.source.options.Namespace, true
+		err = list()
 	}
-	refusal, refused := errors.AsType[*apierrors.StatusError](err)
-	switch {
-	case errors.Is(err, errElsewhere):
-		t.leaveOut(errElsewhere)
-	case refused && (t.custom() || apierrors.IsForbidden(err)): // the accident may have taken a conversion webhook
-		t.leaveOut(refusal)
-	default:
-		return revision, err
+	if errors.Is(err, past.ErrForgotten) { // etcd was compacted between two pages
+		err = list()
 	}
-	return 0, nil
+	if failure, own := errors.AsType[*past.UnreadError](err); own {
+		t.leaveOut(failure.Err)
+		return nil
+	}
+	return err
 }
 
 // preferStored chooses the version in which a custom resource is stored, which needs no conversion webhook. It keeps the
 // preferred one if the definition can't be read.
 func (t *table) preferStored(ctx context.Context) {
-	if !t.custom() || len(t.versions) < 2 {
+	if !t.custom() || len(t.versions) < 2 || t.probed > 0 {
 		return
 	}
 	_ = t.source.request(ctx, func(ctx context.Context) error {
@@ -236,28 +237,4 @@ func (t *table) preferStored(ctx context.Context) {
 		}
 		return nil
 	})
-}
-
-func (t *table) leaveOut(cause error) {
-	t.unread = &past.UnreadError{Type: t.name(), Namespaced: t.namespaced, Err: cause}
-}
-
-// name returns the type as kubectl accepts it.
-func (t *table) name() string {
-	if t.custom() {
-		return t.resource.GroupResource().String()
-	}
-	return t.resource.Resource
-}
-
-// check returns an error unless the user may read a span within the table.
-func (t *table) check(span past.Span) error {
-	if t.unread != nil {
-		return t.unread
-	}
-	if asked := t.scopeOf(span).namespace; t.scope.namespace != "" && asked != t.scope.namespace {
-		refusal := fmt.Errorf("only namespace %s is read; to read another, give -n to kubectl etcd itself", t.scope.namespace)
-		return &past.UnreadError{Type: t.name(), Namespaced: true, Err: apierrors.NewForbidden(t.resource.GroupResource(), "", refusal)}
-	}
-	return nil
 }

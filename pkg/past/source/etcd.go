@@ -32,13 +32,10 @@ func (r running) open(ctx context.Context, m Moment) (_ *State, err error) {
 	return state, nil
 }
 
-// findTime sets the state's revision to the last one at a time. This machine's clock may be wrong, so an age counts back
+// findByLeases sets the state's revision to the last one at a time. This machine's clock may be wrong, so an age counts back
 // from the cluster's time.
-func (r running) findTime(ctx context.Context, m Moment, state *State) error {
+func (r running) findByLeases(ctx context.Context, m Moment, state *State) error {
 	clock, err := past.FindClock(ctx, state.Source, state.Prefix)
-	if errors.Is(err, past.ErrNoClock) && r.RevisionAt != nil {
-		return r.estimateTime(ctx, m, state)
-	}
 	if err != nil {
 		return err
 	}
@@ -54,16 +51,6 @@ func (r running) findTime(ctx context.Context, m Moment, state *State) error {
 		r.warn(warning.Note(warning.State, "the cluster's clock shows %s, and this machine's %s; %s counts by the cluster's clock; nothing to do",
 			stamp(other), stamp(m.now), m.text))
 	}
-	return err
-}
-
-// estimateTime is findTime without Leases. An age then counts back from this machine's time.
-func (r running) estimateTime(ctx context.Context, m Moment, state *State) error {
-	revision, unsure, err := r.RevisionAt(ctx, m.at)
-	if unsure {
-		r.warn(warning.Note(warning.Scope, "some changes, such as deletions, show no time; they count as later than %s, but may be earlier", stamp(m.at)))
-	}
-	state.Revision, state.Time = revision, m.at
 	return err
 }
 

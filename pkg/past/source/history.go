@@ -107,7 +107,8 @@ func (s Spec) history(ctx context.Context, r reader, key string, from, to Moment
 	if !to.IsZero() {
 		_, live := r.(running)
 		end := &Stretch{State: state, Running: live}
-		switch err := s.findEnds(ctx, end, Moment{}, to); {
+		err := s.findEnds(ctx, end, Moment{}, to)
+		switch end.Last = max(end.Last, end.MaybeLast); { // too many changes are shown rather than too few
 		case err != nil:
 			return found, err
 		case end.Last < found.From && from.IsZero():

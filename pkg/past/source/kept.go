@@ -131,6 +131,7 @@ func (s *Stretch) EachOlder(ctx context.Context, from Moment, read func(Older) e
 			if err != nil {
 				return err
 			}
+			t.spec.narrow(state)
 			if err := errors.Join(read(Older{State: state, Next: next, Replaced: replaced}), state.Close()); err != nil {
 				return err
 			}

@@ -63,7 +63,8 @@ func Open(ctx context.Context, s Spec, m Moment, read func(*State) error) (state
 }
 
 func (s Spec) open(ctx context.Context, r reader, m Moment) (*State, error) {
-	if _, live := r.(running); !live {
+	_, live := r.(running)
+	if !live {
 		if err := s.compareClocks(ctx, m); err != nil {
 			return nil, err
 		}
@@ -71,6 +72,9 @@ func (s Spec) open(ctx context.Context, r reader, m Moment) (*State, error) {
 	state, err := r.open(ctx, m)
 	if err == nil && s.WritesBack && m.hasTime() && m.meaning == age { // only now is it known by which clock it counts
 		s.detail("the time %s means %s", m.text, stamp(cmp.Or(state.Time, m.at)))
+	}
+	if err == nil && !live {
+		s.narrow(state)
 	}
 	if err != nil || state.Prefix != "" {
 		return state, err

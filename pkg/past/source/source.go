@@ -24,7 +24,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -53,11 +52,10 @@ type Spec struct {
 	// Etcd is the running etcd, or nil if the caller has no connection. If a backup is read, its clock is compared with
 	// this machine's.
 	Etcd *Etcd
-	// RevisionAt finds a time in Etcd if no Lease shows it. unsure means that the changes just after the revision may be
-	// earlier than the time too. It may be nil.
-	RevisionAt func(context.Context, time.Time) (revision int64, unsure bool, err error)
-	Agent      *Agent // nil if no agent's archive may be read
-	Prefix     string // of all keys, with the last slash; if it is empty, it is looked for
+	// APIServer is set if Etcd is read through one.
+	APIServer APIServer
+	Agent     *Agent // nil if no agent's archive may be read
+	Prefix    string // of all keys, with the last slash; if it is empty, it is looked for
 	// ClusterUID returns the UID of the user's namespace kube-system. It is called only if a source has several clusters,
 	// and may be nil.
 	ClusterUID func(context.Context) (string, error)

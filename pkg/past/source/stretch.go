@@ -20,9 +20,13 @@ type Stretch struct {
 	// First and Last are the revisions of the first and the last change between the moments. Without a moment, they are 0.
 	// For a time just after the end of a backup, they are one more than its last revision, or Last is 0.
 	First, Last int64
-	Running     bool // the source is the running etcd
-	Cut         bool // it begins later than was asked for; see [Moment.OrKept]
-	Gap         bool // it lacks the changes between two timelines, and has only their result
+	// MaybeFirst and MaybeLast also enclose the changes without a time that may be between the moments, or may not.
+	// They are 0 unless there are such changes at that end.
+	MaybeFirst, MaybeLast int64
+
+	Running bool // the source is the running etcd
+	Cut     bool // it begins later than was asked for; see [Moment.OrKept]
+	Gap     bool // it lacks the changes between two timelines, and has only their result
 
 	timeline *timeline // the first of an archive; nil for other sources
 	baseTime time.Time // of its first base
@@ -68,11 +72,14 @@ func (s Spec) openStretch(ctx context.Context, r reader, from, to Moment) (stret
 	if err == nil && stretch.Prefix == "" {
 		stretch.Prefix, err = s.PrefixIn(ctx, stretch)
 	}
-	if err == nil && stretch.Last > 0 && stretch.First > stretch.Last+1 {
+	if last := max(stretch.Last, stretch.MaybeLast); err == nil && last > 0 && stretch.First > last+1 {
 		err = &OrderError{From: stretch.First, To: stretch.Last}
 	}
 	if err != nil {
 		return nil, errors.Join(err, stretch.Close())
+	}
+	if !live {
+		s.narrow(stretch.State)
 	}
 	return stretch, nil
 }
@@ -90,31 +97,43 @@ func (s Spec) findEnds(ctx context.Context, stretch *Stretch, from, to Moment) e
 		return &OrderError{From: from.revision, To: head}
 	}
 	var end time.Time // of a backup
-	revisionOf := func(m Moment) (revision int64, err error) {
+	locate := func(m Moment) (past.Bracket, error) {
 		switch found := *stretch.State; {
 		case !m.hasTime():
-			return m.revision, nil
+			return exactly(m.revision), nil
 		case stretch.Running:
-			err = running{s}.findTime(ctx, m, &found)
-			return found.Revision, err
+			return running{s}.bracket(ctx, m, &found)
 		}
-		revision, end, err = s.revisionAt(ctx, stretch, m.at)
+		revision, ends, err := s.revisionAt(ctx, stretch, m.at)
+		end = ends
 		if err == nil && m.at.Sub(end) > leaseLag {
-			return 0, &endsError{Backup: "the backup", Asked: m.at, End: end, Last: head}
+			err = &endsError{Backup: "the backup", Asked: m.at, End: end, Last: head}
 		}
-		return revision, err
+		return exactly(revision), err
 	}
-	switch stretch.First, err = revisionOf(from); {
+	first, err := locate(from)
+	switch stretch.First = first.Latest; {
 	case errors.Is(err, past.ErrForgotten) && floor == 1: // the cluster is younger, and nothing is forgotten
 		stretch.First = 1
 	case err != nil:
 		return err
 	case from.hasTime():
 		stretch.First++
+		if first.Earliest < first.Latest {
+			stretch.MaybeFirst = first.Earliest + 1
+		}
+		if !first.Covered {
+			s.warn(warning.Shortfall("the API server's history may begin later than %s, so earlier deletions may be missing", stamp(from.at)))
+		}
 	case !from.IsZero() && stretch.First < floor:
 		return fmt.Errorf("%w: its history begins at revision %d", past.ErrForgotten, floor)
 	}
-	if stretch.Last, err = revisionOf(to); !stretch.Running && to.at.After(end) {
+	last, err := locate(to)
+	stretch.Last = last.Earliest
+	if last.Earliest < last.Latest {
+		stretch.MaybeLast = last.Latest
+	}
+	if !stretch.Running && to.at.After(end) {
 		stretch.Last++
 	}
 	return err
