@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
 // This part of the package chooses keys from a list without values, and then reads only the values that matter.
@@ -85,7 +86,18 @@ func (p Pair) differs() bool {
 	if p.Was == nil || p.Is == nil {
 		return true
 	}
-	return p.Was.ModRevision != p.Is.ModRevision || p.Was.CreateRevision != p.Is.CreateRevision
+	return p.Was.ModRevision != p.Is.ModRevision || p.Was.CreateRevision != p.Is.CreateRevision && !p.Is.MayBeOlder
+}
+
+// SameObject reports whether a key has the object that it had earlier, and not another of the same name. If the later one may
+// be older than its CreateRevision, their UIDs decide, and it is another one unless both values can be read.
+func SameObject(was, is KeyValue) bool {
+	if !is.MayBeOlder {
+		return was.CreateRevision == is.CreateRevision
+	}
+	before, beforeErr := registry.Metadata(was.Value)
+	after, afterErr := registry.Metadata(is.Value)
+	return was.ModRevision == is.ModRevision || beforeErr == nil && afterErr == nil && before.UID == after.UID
 }
 
 // Sides says which values of a [Pair] are read.
@@ -283,12 +295,16 @@ func GoneOrGoing(ctx context.Context, s Source, span Span, then, now int64, want
 }
 
 func lostKeys(ctx context.Context, then, now View, span Span, want func(key string) bool, going bool) iter.Seq2[Lost, error] {
-	isGone := func(p Pair) bool { return p.Is == nil || p.Is.CreateRevision > then.Revision }
+	isLater := func(p Pair) bool { return p.Is == nil || p.Is.CreateRevision > then.Revision }
 	choose := func(p Pair) Sides {
-		if p.Was == nil || !want(p.Key) {
+		switch {
+		case p.Was == nil || !want(p.Key):
 			return Sides{}
+		case isLater(p):
+			return Sides{Was: true, Is: p.Is != nil && p.Is.MayBeOlder}
 		}
-		return Sides{Was: isGone(p), Is: going && !isGone(p) && p.Is.CreateRevision == p.Was.CreateRevision}
+		same := p.Is.MayBeOlder || p.Is.CreateRevision == p.Was.CreateRevision
+		return Sides{Is: going && same}
 	}
 	return func(yield func(Lost, error) bool) {
 		var marked []*KeyValue
@@ -298,11 +314,14 @@ func lostKeys(ctx context.Context, then, now View, span Span, want func(key stri
 			case err != nil:
 				yield(Lost{}, err)
 				return
-			case isGone(pair):
+			case pair.Is == nil || isLater(pair) && !SameObject(*pair.Was, *pair.Is):
+				if pair.Is != nil {
+					pair.Is.Value = nil
+				}
 				if !yield(Lost{*pair.Was, pair.Is}, nil) {
 					return
 				}
-			case terminating(pair.Is.Value):
+			case going && terminating(pair.Is.Value):
 				pair.Is.Value, pair.Is.Encrypted = nil, nil
 				marked, wanted = append(marked, pair.Is), append(wanted, Version{Key: pair.Key, Revision: then.Revision})
 			}

@@ -25,7 +25,8 @@ func OutlivedKeys(ctx context.Context, backup, running Source, revision int64, k
 	for i, key := range keys {
 		kv, exists := now[key]
 		object, _ := registry.Metadata(kv.Value) // nil if it is encrypted
-		if exists && before[i] != nil && before[i].CreateRevision == kv.CreateRevision && (object == nil || object.DeletionTimestamp == nil) {
+		intact := exists && (object == nil || object.DeletionTimestamp == nil)
+		if intact && before[i] != nil && SameObject(*before[i], kv) {
 			same = append(same, key)
 		}
 	}

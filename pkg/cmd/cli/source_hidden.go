@@ -13,8 +13,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
 )
 
-// etcdFlags say which etcd or backup to read, or how to reach it. A user who passes one means that, and not the API server.
-const etcdFlags = "endpoints on-node etcd all-etcd cacert cert key cert-secret etcd-user relay helper etcd-prefix archive from-file identity"
+// etcdFlags say which etcd to read, or how to reach it. A user who passes one means that, and not the API server.
+const etcdFlags = "endpoints on-node etcd all-etcd cacert cert key cert-secret etcd-user relay helper etcd-prefix"
 
 // WhyNoEtcd returns why the API server is read instead of an etcd that can't be opened, or "" if it must not be. A failure
 // that may pass is no reason, because objects from the API server lose their UIDs, unless the user has chosen that anyway.
