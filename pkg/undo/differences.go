@@ -76,7 +76,7 @@ func wasOverwritten(ctx context.Context, then, now past.Source, revision int64, 
 		return false, err
 	}
 	is, err := past.Get(ctx, now, key, 0)
-	if err != nil || is == nil || is.CreateRevision != was.CreateRevision {
+	if err != nil || is == nil || !past.SameObject(*was, *is) {
 		return false, err
 	}
 	d := Difference{Action: ActionChanged}

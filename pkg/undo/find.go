@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
@@ -91,6 +92,9 @@ func (u *undeleter) openStretch(ctx context.Context, read func(*source.Stretch) 
 func (u *undeleter) readLog(ctx context.Context, stretch *source.Stretch) (err error) {
 	u.running, u.then, u.revision = stretch.Running, stretch.Source, 0
 	in := history.Input{Then: stretch.Source, Now: u.Etcd, Running: stretch.Running, Prefix: stretch.Prefix, Namespace: u.home()}
+	if u.readsAPIServer() {
+		in.Recent = u.APIServer.Compacted()
+	}
 	switch {
 	case u.searches():
 		return u.readAround(ctx, in, stretch.Revision)
@@ -103,7 +107,12 @@ func (u *undeleter) readLog(ctx context.Context, stretch *source.Stretch) (err e
 		return err
 	}
 	u.filter.Since, u.filter.Until = stretch.First, stretch.Last
-	u.deletions, err = history.Read(ctx, in, stretch.First)
+	u.filter.MaybeSince, u.filter.MaybeUntil = stretch.MaybeFirst, stretch.MaybeLast
+	first := cmp.Or(stretch.MaybeFirst, stretch.First)
+	if u.lists { // a list brings nothing back
+		u.filter.Since, u.filter.MaybeSince = first, 0
+	}
+	u.deletions, err = history.Read(ctx, in, first)
 	if err != nil || stretch.Running {
 		return err
 	}
@@ -157,8 +166,9 @@ func (u *undeleter) checkExisted(ctx context.Context) error {
 func (u *undeleter) planChoice(ctx context.Context) (_ *Plan, err error) {
 	u.choice, err = u.deletions.Choose(ctx, u.filter)
 	if err != nil {
-		return nil, err
+		return nil, u.explainUnread(err)
 	}
+	u.choice.Unknown = slices.DeleteFunc(u.choice.Unknown, func(n history.Name) bool { return u.unreadName(n) != nil }) // a warning names their types
 	if len(u.choice.Unknown) > 0 && len(u.Manifests) == 0 {
 		return nil, fmt.Errorf("%w between revisions %d and %d", past.ErrNotDeleted, u.deletions.From, u.deletions.To)
 	}

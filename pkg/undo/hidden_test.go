@@ -103,7 +103,7 @@ func (h *hidden) options(s Selection) Options {
 		server.Answer("PATCH "+pattern, h.finalize)
 	}
 	config := &rest.Config{Host: server.Start(h), QPS: -1}
-	opened, err := apiserver.Open(h.Context(), config, apiserver.Options{Namespace: "own"})
+	opened, err := apiserver.Open(h.Context(), config, apiserver.Options{Namespace: "own", Deletions: true})
 	h.must(err)
 	h.must(opened.Follow(h.Context()))
 	mapper := apimeta.NewDefaultRESTMapper(nil)
@@ -395,8 +395,8 @@ func TestHiddenNotes(t *testing.T) {
 	h.delete("configmaps/shop/a")
 	selected := NewTarget("/registry", "", registry.Object{Resource: "configmaps", Namespace: "shop"})
 	selected.Selector.Labels = labels.Set{"app": "web"}.AsSelector()
-	if h.prepare(Selection{Target: selected}); !strings.Contains(h.said, "has lost some changes of") {
-		t.Errorf("a selector may miss brief objects, and no note says so:\n%s", h.said)
+	if notes := h.prepare(Selection{Target: selected}).Notes; !strings.Contains(fmt.Sprint(notes), "has lost some changes of") {
+		t.Errorf("a selector may miss brief objects, and no note says so: %v", notes)
 	}
 	notes := h.prepare(everything).Notes
 	if !slices.ContainsFunc(notes, func(n Note) bool { return strings.Contains(n.Text, "first part") }) {
@@ -419,7 +419,7 @@ func TestHiddenListWithAGap(t *testing.T) {
 		list, err := List(h.Context(), h.options(Selection{Target: everything.Target, At: at}))
 		h.must(err)
 		h.must(list.Close())
-		if !strings.Contains(h.said, "has lost some changes of") || (h.shortfalls != "") != shortfall {
+		if len(list.Gaps) == 0 || (h.said != "") != shortfall || h.said != h.shortfalls {
 			t.Errorf("since %q, with %d accidents: the shortfalls are %q in:\n%s", at.Typed, len(list.Accidents), h.shortfalls, h.said)
 		}
 	}

@@ -26,9 +26,12 @@ func (u *undeleter) afterList(list *Deletions) (steps []command.Text) {
 		return []command.Text{u.byNameHint(newest)}
 	}
 	if u.running && u.At.IsZero() { // or the log doesn't show the last compaction
-		list.Forgetting = forgetting(u.deletions.TimeOf(u.deletions.From), oldest.At, list.Now)
+		list.Forgetting = forgetting(u.deletions.TimeOf(u.deletions.Start()), oldest.At, list.Now)
 		if u.remembered() < past.CompactionInterval-time.Minute { // the API servers compact more often than usual
 			list.Forgetting = "etcd may forget these at any moment"
+		}
+		if oldest.Since < u.deletions.Start() {
+			list.Forgetting = "only the API server's memory has the oldest of these, until it restarts or has 100 newer changes of their type"
 		}
 	}
 	if !oldest.Before.IsZero() {

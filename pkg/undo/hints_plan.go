@@ -38,6 +38,9 @@ func (u *undeleter) sinceWhen(ctx context.Context, cause error) error {
 	if err != nil {
 		return cause
 	}
+	if u.readsAPIServer() {
+		floor = max(u.APIServer.Reach(), u.APIServer.Compacted())
+	}
 	clock, err := past.FindClock(ctx, u.then, u.Target.prefix)
 	if err != nil {
 		return cause

@@ -16,7 +16,7 @@ import (
 
 // Deletions are what was deleted in a part of the history.
 type Deletions struct {
-	From  int64     `json:"from"` // the oldest revision that was looked at
+	From  int64     `json:"from"` // the oldest revision at which all types were looked at
 	To    int64     `json:"to"`
 	Begin time.Time `json:"begin,omitzero"` // the time of From
 	End   time.Time `json:"end,omitzero"`   // the time of To
@@ -30,6 +30,12 @@ type Deletions struct {
 	Changed []Replacement `json:"otherContent,omitempty"`
 	// Unread are the types that could not be listed, so nothing is known about their deletions.
 	Unread []string `json:"unread,omitempty"`
+	// Namespace is the only one in which some types could be listed, although all were asked for.
+	Namespace string `json:"onlyNamespace,omitempty"`
+	// Earliest is set if the API server has the changes of some types from before From. It is the oldest such revision.
+	Earliest int64 `json:"someTypesFrom,omitempty"`
+	// Gaps are the types of which the API server has lost some changes, so that short-lived objects may be missing.
+	Gaps []string `json:"gaps,omitempty"`
 
 	FromBackup bool           `json:"-"`
 	Gap        bool           `json:"-"` // see [source.Stretch]
@@ -59,9 +65,7 @@ func List(ctx context.Context, o Options) (*Deletions, error) {
 	}
 	list, err := u.search(ctx, stretch)
 	u.nameUnknownMarks(ctx, list.From)
-	if u.noteGaps(list.From, u.isUnanswered(list)) {
-		list.Partial, list.Gap = true, true
-	}
+	u.limitToAPIServer(list)
 	list.NextSteps = u.afterList(list)
 	return list, err
 }

@@ -281,7 +281,7 @@ func (u *undeleter) admit(ctx context.Context, plan *Plan) error {
 // remembered returns how long etcd keeps a change at least. That is the usual time, unless its history is known to be shorter.
 func (u *undeleter) remembered() time.Duration {
 	if l := u.deletions; l != nil && l.Compacted && !l.End.IsZero() {
-		return min(l.End.Sub(l.TimeOf(l.From)), past.CompactionInterval)
+		return min(l.End.Sub(l.TimeOf(l.Start())), past.CompactionInterval)
 	}
 	return past.CompactionInterval
 }

@@ -4,14 +4,19 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -28,9 +33,9 @@ func (hiddenEtcd) Create(context.Context, []etcd.KeyValue) (int64, error) { retu
 func (hiddenEtcd) Rewrite(context.Context, etcd.KeyValue, int64) error    { return errHidden }
 
 // notesOfCopies returns what follows for an object from being a copy.
-func notesOfCopies(o Object) (texts []string) {
+func (u *undeleter) notesOfCopies(o Object) (texts []string) {
 	switch {
-	case o.Resource == crds:
+	case o.Resource == crds && u.running:
 		return []string{"its custom resources can be read only once it is back, and come back then; answer before etcd forgets them"}
 	case o.Group != "":
 		return nil
@@ -48,10 +53,13 @@ func notesOfCopies(o Object) (texts []string) {
 
 // noteHidden adds the notes on copies to a plan, and warns of what may belong to it and was not read.
 func (u *undeleter) noteHidden(ctx context.Context, plan *Plan) error {
+	if plan.OtherCluster && !u.ThroughAPI {
+		return ErrOtherCluster
+	}
 	plan.ByAPIServer = true
 	plan.Objects = slices.DeleteFunc(plan.Objects, func(o Object) bool { return o.service != "" }) // an address comes with its Service
 	for _, o := range plan.Objects {
-		for _, text := range notesOfCopies(o) {
+		for _, text := range u.notesOfCopies(o) {
 			plan.Notes = addNote(plan.Notes, o, text)
 		}
 	}
@@ -63,15 +71,27 @@ func (u *undeleter) noteHidden(ctx context.Context, plan *Plan) error {
 	if u.Several && u.Names == nil {
 		plan.Unread = u.unreadTypes()
 	}
-	if u.Several || u.Target.Selector.Labels != nil && u.At.IsZero() {
-		u.noteGaps(min(plan.kept.Revision, u.filter.Since), false)
-	}
+	u.noteReach(plan)
 	unread, err := u.undefined(ctx, plan)
+	for _, name := range u.filter.Names {
+		if failure := u.unreadName(name); failure != nil {
+			unread = append(unread, failure.Type)
+		}
+	}
+	var failed []string
 	for _, failure := range u.APIServer.Unread() {
 		contained := failure.Namespaced && plan.Target.has(namespaces) && !apiserver.IsElsewhere(failure)
 		if plan.Target.defines(failure.Type) || contained {
 			unread = append(unread, failure.Type)
+		} else if !apierrors.IsForbidden(failure) && !apiserver.IsElsewhere(failure) {
+			failed = append(failed, failure.Type)
 		}
+	}
+	if len(failed) > 0 && plan.Unread == nil {
+		plan.Notes = append(plan.Notes, Note{Text: "the API server fails to list " + SomeTypes(failed) + ", so dependents among them may be missing; -v shows why"})
+	}
+	if namespace := u.APIServer.Namespace(); namespace != "" && u.Names == nil && u.Several {
+		plan.Notes = append(plan.Notes, Note{Text: "only namespace " + namespace + " is read; -n chooses another"})
 	}
 	beyond := plan.Target.hasNamespaceBeside(u.APIServer.Namespace())
 	for _, confined := range u.APIServer.Confined() {
@@ -80,9 +100,84 @@ func (u *undeleter) noteHidden(ctx context.Context, plan *Plan) error {
 		}
 	}
 	if len(unread) > 0 {
-		u.User.Warn(warning.Shortfall("objects of these types may be missing, because they can't be read: %s", strings.Join(unread, ", ")))
+		u.User.Warn(warning.Shortfall("objects of these types may be missing, because they can't be read: %s",
+			strings.Join(slices.Compact(slices.Sorted(slices.Values(unread))), ", ")))
 	}
 	return err
+}
+
+// readsAPIServer reports whether the API server is the past, and not only the present.
+func (u *undeleter) readsAPIServer() bool { return u.APIServer != nil && u.running }
+
+// unreadName returns why the API server doesn't show the objects of a name, or nil.
+func (u *undeleter) unreadName(name history.Name) *past.UnreadError {
+	if u.APIServer == nil || name.Key == "" {
+		return nil
+	}
+	failure, _ := errors.AsType[*past.UnreadError](u.APIServer.Readable(name.Key))
+	return failure
+}
+
+// explainUnread replaces the error that no deletion was found, if the user has named a type that can't be read.
+func (u *undeleter) explainUnread(cause error) error {
+	for _, name := range u.filter.Names {
+		if failure := u.unreadName(name); failure != nil && errors.Is(cause, past.ErrNotDeleted) {
+			return failure
+		}
+	}
+	return cause
+}
+
+// noteReach says which changes since the plan's deletions the API server has lost. Gaps are usual for busy types. Types that
+// don't reach back at all are a shortfall if the user has asked for all of a period or of a namespace.
+func (u *undeleter) noteReach(plan *Plan) {
+	if !u.running {
+		return
+	}
+	after := min(plan.kept.Revision, cmp.Or(u.filter.MaybeSince, u.filter.Since, math.MaxInt64)-1)
+	if gaps := u.APIServer.Gaps(after); len(gaps) > 0 && (u.Several || u.Target.Selector.Labels != nil) {
+		plan.Notes = append(plan.Notes, Note{Text: DescribeGaps(gaps)})
+	}
+	const lost = "the API server has forgotten the changes of %s from that time, so objects of these types may be missing"
+	switch types, period := u.APIServer.Forgotten(after), u.Several && u.Names == nil; {
+	case len(types) == 0:
+	case period || plan.Target.has(namespaces):
+		u.User.Warn(warning.Shortfall(lost, SomeTypes(types)))
+	default:
+		plan.Notes = append(plan.Notes, Note{Text: fmt.Sprintf(lost, SomeTypes(types))})
+	}
+	if plan.Target.has(crds) && plan.kept.Revision < u.APIServer.Compacted() {
+		u.User.Warn(warning.Shortfall("custom resources stay deleted, because the API server has dropped them with their CRD, and etcd has forgotten them"))
+	}
+}
+
+// limitToAPIServer lets a list say how far the API server's answer reaches. A gap is a shortfall only if it leaves the user's
+// question without an answer.
+func (u *undeleter) limitToAPIServer(list *Deletions) {
+	if u.APIServer == nil {
+		return
+	}
+	list.Namespace = u.APIServer.Namespace()
+	if !u.running {
+		return
+	}
+	list.Gaps = u.APIServer.Gaps(list.From)
+	list.Partial = list.Partial || len(list.Gaps) > 0
+	if len(list.Gaps) > 0 && u.isUnanswered(list) {
+		u.User.Warn(warning.Shortfall("%s", DescribeGaps(list.Gaps)))
+	}
+	reach := u.APIServer.Reach()
+	if !list.Now.IsZero() { // an earlier revision has no time
+		reach = max(reach, u.deletions.Start())
+	}
+	if reach > list.From {
+		list.Earliest, list.From, list.Begin = list.From, reach, u.deletions.TimeOf(reach)
+	}
+}
+
+// DescribeGaps says what it means that the API server has not shown all changes of some types.
+func DescribeGaps(types []string) string {
+	return "the API server has lost some changes of " + SomeTypes(types) + ", so an object that existed only briefly may be missing"
 }
 
 // unreadTypes returns the types that the API server doesn't list, Kubernetes' own first. If only one namespace is read, those
@@ -128,7 +223,7 @@ func (t Target) hasNamespaceBeside(name string) bool {
 
 // undefined returns the types that a plan's namespaces may have had, and whose definitions are gone and don't come back.
 func (u *undeleter) undefined(ctx context.Context, plan *Plan) (types []string, err error) {
-	if !plan.Target.has(namespaces) {
+	if !plan.Target.has(namespaces) || !u.running { // a backup has such objects, and the plan names them
 		return nil, nil
 	}
 	folder := registry.Key(u.Target.prefix, definitionOf(registry.Object{}).Group, registry.Object{Resource: crds})
@@ -167,25 +262,6 @@ func (e *Env) refresh(ctx context.Context) error {
 		return nil
 	}
 	return e.APIServer.Refresh(ctx)
-}
-
-// noteGaps says of which types the API server has not shown all changes after a revision, and reports whether there are any.
-// They are usual for busy types, so they are a shortfall only if they leave the user's question without an answer.
-func (e *Env) noteGaps(after int64, unanswered bool) bool {
-	if e.APIServer == nil {
-		return false
-	}
-	types := e.APIServer.Gaps(after)
-	const lost = "the API server has lost some changes of %s, so an object that existed only briefly may be missing"
-	switch {
-	case len(types) == 0:
-		return false
-	case unanswered:
-		e.User.Warn(warning.Shortfall(lost, SomeTypes(types)))
-	default:
-		e.User.Warn(warning.Note(warning.Scope, lost, SomeTypes(types)))
-	}
-	return true
 }
 
 // SomeTypes returns the first few of some types, and how many more there are.

@@ -29,12 +29,14 @@ func TestOnlyALastingFailureChoosesTheAPIServer(t *testing.T) {
 		"pods are not offered": {failure: connect.ErrNeedsPods},
 		"--through-api":        {failure: tunnel.ErrUnreachable, chosen: true, want: "etcd can't be reached"},
 		"a named etcd":         {failure: &connect.MissingRightsError{}, flags: []string{"--etcd=main"}, chosen: true},
+		"a backup":             {failure: &discover.NotFoundError{}, flags: []string{"--from-file=snapshot.db"}, want: "this cluster shows no etcd"},
 		"several":              {failure: &connect.SeveralError{}, chosen: true},
 	} {
 		s, _, _ := testSession(nil)
 		target := NewTarget(s)
 		s.flags = pflag.NewFlagSet("", pflag.ContinueOnError)
 		target.AddFlags(s.flags)
+		s.flags.String("from-file", "", "")
 		if err := s.flags.Parse(c.flags); err != nil {
 			t.Fatal(err)
 		}

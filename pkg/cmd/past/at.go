@@ -19,7 +19,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/serve"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -134,7 +133,7 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 		case err != nil:
 			err = o.ArchiveInstead(searching, &o.spec, err)
 		case c == nil:
-			err = o.openAPIServer(searching, registry.Object{})
+			err = o.openOneState(searching)
 		default:
 			defer func() { err = errors.Join(err, c.Close(), o.spared.Close(ctx)) }()
 			err = o.readFrom(searching, c)

@@ -91,7 +91,9 @@ type objectHistory struct {
 
 func (o *historyOptions) run(ctx context.Context, cluster *connect.Cluster, target undo.Target) error {
 	o.spec.Prefix = target.Prefix()
-	if !o.spec.NamesBackup() && cluster != nil {
+	if o.spec.NamesBackup() {
+		o.spec.Etcd = nil // the API server, if etcd is hidden
+	} else if cluster != nil {
 		live, err := readerOf(ctx, &o.Target, cluster)
 		if err != nil {
 			return err

@@ -34,7 +34,6 @@ import (
 // objectOptions are the options for an object and the time at which to read it.
 type objectOptions struct {
 	writes     bool // the command writes what it reads into the cluster
-	follows    bool // it needs other objects than the named one
 	throughAPI bool
 	cli.Target
 	cli.ArchiveFlags
@@ -52,6 +51,9 @@ type objectOptions struct {
 	keys   registry.Keys // nil without --encryption-config
 	now    func() time.Time
 	spared *source.Spared // the running etcd
+
+	// needs returns what undelete needs of the API server. It is nil for the other commands.
+	needs func(context.Context, undo.Target) (question, error)
 
 	// These are set if the API server is read, because etcd can't be opened.
 	server    *apiserver.Source

@@ -80,7 +80,7 @@ func NewUndeleteCommand(s *cli.Session) *cobra.Command {
 			if o.early = !c.Flags().Changed("wait"); o.early {
 				o.wait = time.Minute
 			}
-			o.writes, o.follows = true, true
+			o.writes, o.needs = true, o.question
 			return o.withTarget(c.Context(), o.run) // without a certificate, the etcdctl in the pod can write too
 		},
 	}

@@ -47,11 +47,8 @@ func viewDeletions(s *render.Screen, list *undo.Deletions, flags command.Flags) 
 		s.Result(render.Warn, "", "what is missing was deleted before the history begins")
 	case len(list.Unreturned) > 0:
 		s.Result(render.Warn, "", "what is missing has a controller, which may have deleted it on purpose")
-	case list.Partial:
-		s.Result(render.Warn, "not known", "no deletion was found, but "+limitsOf(s, list))
-	case len(list.Unread) > 0:
-		since, _ := periodOf(s, list)
-		s.Result(render.Warn, "not known", "no deletion was found since "+since+", but these can't be listed: "+undo.SomeTypes(list.Unread))
+	case list.Partial || len(list.Unread) > 0:
+		s.Result(render.Warn, "not known", "no deletion was found"+whyUnknown(s, list))
 	case list.FromBackup:
 		since, until := periodOf(s, list)
 		s.Result(render.Good, "ok", fmt.Sprintf("nothing is missing that the backup has from %s to %s", since, until))
@@ -66,9 +63,10 @@ func viewDeletions(s *render.Screen, list *undo.Deletions, flags command.Flags) 
 
 // viewBesideAccidents shows what no accident has, and what was not looked at.
 func viewBesideAccidents(s *render.Screen, list *undo.Deletions) {
-	if list.Partial && len(list.Accidents) > 0 {
+	if list.Partial && len(list.Accidents) > 0 && len(list.Gaps) == 0 {
 		s.Finding(render.Warn, "", limitsOf(s, list))
 	}
+	viewReach(s, list)
 	if n := len(list.Compared); n > 0 {
 		s.Finding(render.Dim, "", fmt.Sprintf("older deletions were looked for in %s back to %s; what existed only between two of them is not known",
 			s.Count(int64(n), "backup"), s.When(list.Compared[n-1])))
@@ -89,6 +87,35 @@ func viewBesideAccidents(s *render.Screen, list *undo.Deletions) {
 	if hidden := list.Housekeeping - len(list.Unreturned); hidden > 0 {
 		s.Finding(render.Dim, "", "not shown: "+s.Count(int64(hidden), "object")+" that Kubernetes has cleaned up; --all shows them")
 	}
+}
+
+// viewReach shows what an API server has not shown, unless the result says that.
+func viewReach(s *render.Screen, list *undo.Deletions) {
+	found := len(list.Accidents)+len(list.Changed)+len(list.Orphans)+len(list.Begun)+len(list.Unreturned) > 0
+	if list.Namespace != "" {
+		s.Finding(render.Dim, "", "only namespace "+list.Namespace+" is read; -n chooses another")
+	}
+	if len(list.Unread) > 0 && found {
+		s.Finding(render.Dim, "", "not known, because they can't be listed: "+undo.SomeTypes(list.Unread))
+	}
+	if len(list.Gaps) > 0 && (found || len(list.Unread) > 0) {
+		s.Finding(render.Dim, "", undo.DescribeGaps(list.Gaps))
+	}
+	hasOlder := len(list.Accidents) > 0 && list.Accidents[len(list.Accidents)-1].Since <= list.From
+	if since, _ := periodOf(s, list); list.Earliest > 0 && (hasOlder || s.Wide) {
+		s.Finding(render.Dim, "", "before "+since+", only about the last 100 changes of each type are known")
+	}
+}
+
+// whyUnknown ends the sentence that no deletion was found.
+func whyUnknown(s *render.Screen, list *undo.Deletions) string {
+	switch since, _ := periodOf(s, list); {
+	case len(list.Unread) > 0:
+		return " since " + since + ", but these can't be listed: " + undo.SomeTypes(list.Unread)
+	case len(list.Gaps) > 0:
+		return " since " + since + ", but " + undo.DescribeGaps(list.Gaps)
+	}
+	return ", but " + limitsOf(s, list)
 }
 
 // viewReplaced shows the deleted objects whose names others have now.

@@ -80,10 +80,16 @@ func (s *Source) setFloor() {
 // Compacted returns the revision at which etcd's own history begins. Only the watch cache has earlier changes.
 func (s *Source) Compacted() int64 { return s.compacted.Load() }
 
+// asked returns the tables whose deletions the caller has asked for. A question about one namespace needs the cluster-scoped
+// types only for a plan.
+func (s *Source) asked() []*table {
+	return slices.DeleteFunc(followed(s.all()), func(t *table) bool { return s.options.Within != "" && !t.namespaced && t.folder != namespaces })
+}
+
 // Reach returns the revision after which the deletions of all types that are read are known, apart from [Source.Gaps].
 func (s *Source) Reach() int64 {
 	reach := s.floor.Load()
-	for t := range journalsOf(followed(s.all())) {
+	for t := range journalsOf(s.asked()) {
 		reach = max(reach, t.start(), t.journal.lost)
 	}
 	return reach
@@ -91,7 +97,7 @@ func (s *Source) Reach() int64 {
 
 // Forgotten returns the types whose history begins later than a revision, so that any deletion since then may be missing.
 func (s *Source) Forgotten(after int64) (types []string) {
-	for t := range journalsOf(followed(s.all())) {
+	for t := range journalsOf(s.asked()) {
 		if max(t.start(), t.journal.lost) > after {
 			types = append(types, t.name())
 		}
@@ -101,7 +107,7 @@ func (s *Source) Forgotten(after int64) (types []string) {
 
 // Gaps returns the types of which an object may be missing, if it was both created and deleted after a revision.
 func (s *Source) Gaps(after int64) (types []string) {
-	for t := range journalsOf(followed(s.all())) {
+	for t := range journalsOf(s.asked()) {
 		if slices.ContainsFunc(t.journal.gaps(max(after, t.start())), func(g stretch) bool { return t.usedBy(g.to) }) {
 			types = append(types, t.name())
 		}

@@ -146,6 +146,18 @@ func (s *Source) Confined() (types []string) {
 	return types
 }
 
+// Readable returns a [*past.UnreadError] unless a key is read, or all keys of a folder.
+func (s *Source) Readable(key string) error {
+	tables, several, err := s.within(below(key))
+	if err != nil || several {
+		return err
+	}
+	if failure := tables[0].unread.Load(); failure != nil {
+		return failure
+	}
+	return nil
+}
+
 // Check returns an error unless all objects of a CustomResourceDefinition are read.
 func (s *Source) Check(definition string) error {
 	for _, t := range s.all() {

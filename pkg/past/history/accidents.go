@@ -15,6 +15,9 @@ const Gap = 30 * time.Second
 // gapChanges is the number of changes that stands for a [Gap] where no Lease shows the time.
 const gapChanges = 1000
 
+// firstTimestamp is a revision that no counter reaches, and that is a past date as a number of milliseconds.
+const firstTimestamp = 1 << 40
+
 // accidentPause is enough to end an accident if the next deletion is in another namespace. One command deletes faster, even by the
 // API server's Lease, which shows the time only every 10 seconds.
 const accidentPause = 15 * time.Second
@@ -71,12 +74,18 @@ func (l *Log) apart(earlier, later int64) bool {
 	switch {
 	case earlier <= l.To && later > l.To: // any time after a backup
 		return true
-	case l.TimeOf(later).IsZero():
-		from, _ := slices.BinarySearch(l.changes, earlier)
-		to, _ := slices.BinarySearch(l.changes, later)
-		return to-from > gapChanges
+	case earlier < l.in.Recent && later >= l.in.Recent: // any time before etcd's history
+		return true
+	case !l.TimeOf(later).IsZero():
+		return l.TimeOf(later).Sub(l.TimeOf(earlier)).Abs() > Gap
+	case l.in.Recent > 0 && l.To < firstTimestamp: // an API server shows few of the changes, but etcd has counted all
+		return later-earlier > gapChanges
+	case later < l.in.Recent: // etcd's history has at least ten gaps
+		return later-earlier > (l.To-l.in.Recent)/int64(past.CompactionInterval/Gap)
 	}
-	return l.TimeOf(later).Sub(l.TimeOf(earlier)).Abs() > Gap
+	from, _ := slices.BinarySearch(l.changes, earlier)
+	to, _ := slices.BinarySearch(l.changes, later)
+	return to-from > gapChanges
 }
 
 // inGroups sorts deletions, and splits them where they are apart.

@@ -30,7 +30,7 @@ type event struct {
 
 // readHistory finds the deletions after From, and reads the objects as they were before.
 func (l *Log) readHistory(ctx context.Context) (err error) {
-	l.ticks, l.End, err = past.FollowTicks(ctx, l.in.Then, l.in.Prefix, l.From)
+	l.ticks, l.End, err = past.FollowTicks(ctx, l.in.Then, l.in.Prefix, l.Start())
 	if err != nil {
 		return err
 	}

@@ -65,8 +65,11 @@ func (l *Log) Choose(ctx context.Context, f Filter) (*Choice, error) {
 	if err := l.readLastWrite(ctx, f); err != nil {
 		return nil, err
 	}
+	f = c.leaveOlder(f)
 	s := l.choose(f, survivors)
-	c.findUnknown(f, s.members)
+	undated := l.undated(f, s)
+	c.omit(reason.Undated, undated)
+	c.findUnknown(f, slices.Concat(s.members, undated))
 	members, begun := c.leaveOut(f, s)
 	if err := c.checkFound(f, s, len(members), begun); err != nil {
 		return nil, err
@@ -89,7 +92,7 @@ func (c *Choice) checkFound(f Filter, s selection, members int, begun []string) 
 		return fmt.Errorf("%w, so --selector can't read the labels of %s", registry.ErrEncrypted, etcd.Count(len(s.sealed), "deleted object"))
 	case len(begun) > 0:
 		return &BegunError{begun, none}
-	case len(c.Left) > 0:
+	case len(c.Left)+len(c.Omitted) > 0:
 		return nil
 	}
 	return none
@@ -226,7 +229,7 @@ func (c *Choice) noteEdges(f Filter, members []*deletion) {
 		c.omit(reason.BeforePeriod, outside[:early])
 		c.note(fmt.Sprintf("stays deleted because of --until, but seems to be part of the same accident; for all of it, pass --since %d --until %d", first, last),
 			outside[early:])
-		if l.Compacted && !l.apart(l.From, first) {
+		if l.Compacted && first >= l.Start() && !l.apart(l.Start(), first) {
 			c.Notes = append(c.Notes, Note{Text: "the history begins just before these deletions, so the first part of the accident may be missing; " +
 				"an older backup has it"})
 		}

@@ -7,5 +7,6 @@
 // [Log.Accidents] groups the deletions by time, for a list. [Log.Choose] returns some of them with their values, ready for a plan.
 //
 // Revisions have an order, but no distance, because those of some providers are timestamps. Whether two deletions are far
-// apart is decided by the cluster's Leases, or else by the number of changes that were seen between them.
+// apart is decided by the cluster's Leases, or else by the number of changes between them. What only an API server's
+// watch cache has kept is never in one accident with etcd's own history.
 package history

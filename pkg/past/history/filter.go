@@ -16,6 +16,8 @@ type Filter struct {
 	Names        []Name          // only these objects, even if they are housekeeping
 	Releases     bool            // with Names: also the records of the Helm releases that have installed them
 	All          bool            // also the housekeeping
+	// MaybeSince and MaybeUntil are wider limits, or 0. The deletions that only they have show no time, and are only named.
+	MaybeSince, MaybeUntil int64
 }
 
 func (f Filter) narrows(d *deletion) bool {

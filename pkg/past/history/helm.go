@@ -21,6 +21,9 @@ const (
 // release is a Helm release. Helm keeps each of its versions in a Secret or a ConfigMap: a record.
 type release struct{ namespace, name string }
 
+// IsRecord reports whether a name is like those of Helm's records.
+func IsRecord(name string) bool { return strings.HasPrefix(name, recordPrefix) }
+
 // recordOf returns the release and the version of a record. The version is 0 for other objects.
 func recordOf(o registry.Object) (release, int) {
 	rest, named := strings.CutPrefix(o.Name, recordPrefix)

@@ -89,7 +89,15 @@ func (l *Log) Lasting(until int64) int64 {
 }
 
 // TimeOf returns the time of a revision, to within a few seconds. It is zero if no Lease shows the time.
-func (l *Log) TimeOf(revision int64) time.Time { return l.ticks.TimeOf(revision) }
+func (l *Log) TimeOf(revision int64) time.Time {
+	if revision < l.in.Recent {
+		return time.Time{}
+	}
+	return l.ticks.TimeOf(revision)
+}
+
+// Start returns the revision from which the log is etcd's own history. That is From, unless a watch cache reaches further back.
+func (l *Log) Start() int64 { return max(l.From, min(l.in.Recent, l.To)) }
 
 // parse returns the object of a key. It reports false for other keys, and for the namespaces that are not read.
 func (l *Log) parse(key string) (registry.Object, bool) {

@@ -19,6 +19,9 @@ type Input struct {
 	Prefix    string // of all keys, with the last slash
 	// Namespace is the only one that the question is about, or "". The others are left out if all together are too large.
 	Namespace string
+	// Recent is set if Then is an API server. It is the revision at which etcd's own history begins. The earlier changes are
+	// those that the watch cache has kept, perhaps for weeks, and have no time.
+	Recent int64
 }
 
 // Read reads the deletions from a revision on, and the earlier ones of the same accident. For revision 0, it reads all. A long
@@ -49,7 +52,7 @@ func (in Input) readAccident(ctx context.Context, floor, head, since int64) (*Lo
 		if err != nil {
 			return nil, err
 		}
-		l, err := in.read(ctx, Log{From: from, To: head, Compacted: floor > 1 && from == floor})
+		l, err := in.read(ctx, Log{From: from, To: head, Compacted: max(floor, in.Recent) > 1 && from <= max(floor, in.Recent)})
 		if err != nil || from == floor {
 			return l, err
 		}

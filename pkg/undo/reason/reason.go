@@ -90,6 +90,7 @@ const (
 	BeforeReleaseNamespace
 	NoDeletion
 	NoDeletionOfType
+	Undated
 )
 
 const again = "; run the same command again when it is gone"
@@ -159,6 +160,7 @@ var texts = map[Code]string{
 	BeforeNamespace:        "it was deleted just before its namespace",
 	BeforeDefinition:       "it was deleted just before its CRD",
 	BeforeReleaseNamespace: "it was deleted just before the namespace of its Helm release",
+	Undated:                "its deletion shows no time, so it may be outside of the period",
 	NoDeletion:             "it doesn't exist, and no deletion of it was found",
 	NoDeletionOfType:       "no deletion of it was found, and its type is unknown or belongs to an aggregated API server",
 }
