@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"math"
 	"math/bits"
 	"slices"
@@ -124,7 +122,7 @@ func (d dating) skips(l *life) bool { return !d.single && d.remade() && l.last()
 // round numbers, so they share lists, and inexact results keep their order.
 func (d dating) nextForRemoval(l *life) int64 {
 	low, high := max(l.last().until, d.forgotten), l.gone-1
-	if high <= low || d.skips(l) {
+	if high <= low || l.settled || d.skips(l) {
 		return 0
 	}
 	if differing := bits.Len64(uint64(low ^ high)); differing > d.ignored {
@@ -163,28 +161,54 @@ func (d dating) nextForVersions(l *life) int64 {
 // endBy takes a revision for that of an undated removal, although that may have been earlier.
 func (l *life) endBy(revision int64) {
 	if l.undated() && revision > l.last().until {
-		l.gone = min(l.gone, revision)
-		l.last().until = l.gone - 1
+		l.gone, l.settled = min(l.gone, revision), true
 	}
 }
 
-// search looks for the objects of a key or of the whole type that existed only within a gap, and then dates the deletions.
+// search dates the deletions of a span. It also looks for objects that existed only within a gap, at revisions that are spread
+// evenly over it.
 func (t *table) search(ctx context.Context, span past.Span) error {
-	j, part, samples := t.journal, t.scope, int64(typeSamples)
+	samples := int64(typeSamples)
 	if isKey(span) {
-		part, samples = t.scopeOf(span), keySamples
+		samples = keySamples
 	}
-	looks := map[look]bool{}
-	for _, g := range j.gaps(t.source.compacted.Load()) {
+	var revisions []int64
+	for _, g := range t.journal.gaps(t.source.compacted.Load()) {
 		step, rest := (g.to-g.from)/(samples+1), (g.to-g.from)%(samples+1)
 		for i := int64(1); i <= samples; i++ {
-			if revision := g.from + step*i + rest*i/(samples+1); !j.knows(revision) && !j.searched[t.key(part)] {
-				looks[look{part, revision}] = true
-			}
+			revisions = append(revisions, g.from+step*i+rest*i/(samples+1))
 		}
 	}
-	j.searched[t.key(part)] = true
-	if _, err := t.lookAt(ctx, slices.Collect(maps.Keys(looks))); err != nil {
+	return t.searchAt(ctx, span, revisions)
+}
+
+// searchAt looks for unknown objects of a key or of the whole type at some revisions, and dates the deletions of a span.
+func (t *table) searchAt(ctx context.Context, span past.Span, revisions []int64) error {
+	j, part := t.journal, t.scope
+	if isKey(span) {
+		part = t.scopeOf(span)
+	} else if t.remade() && part.namespace == "" { // they are many, and nearly all have a controller
+		revisions = nil
+	}
+	if err := t.date(ctx, span, nil); err != nil { // so that it is known how many there were
+		return err
+	}
+	var looks []look
+	for _, revision := range revisions {
+		l := look{part, revision}
+		if j.knows(revision) || j.searched[l] {
+			continue
+		}
+		j.searched[l] = true
+		same, err := t.hasOnly(ctx, part, revision, j.living(below(t.key(part)), revision))
+		if err != nil && !errors.Is(err, past.ErrForgotten) {
+			return err
+		}
+		if !same {
+			looks = append(looks, l)
+		}
+	}
+	if _, err := t.lookAt(ctx, looks); err != nil {
 		return err
 	}
 	return t.date(ctx, span, nil)
@@ -205,9 +229,9 @@ func (s *Source) searchGaps(ctx context.Context, tables []*table, span past.Span
 	holding := slices.DeleteFunc(slices.Clone(tables), func(t *table) bool { return !several || t.folder != namespaces && t.name() != definitions })
 	step(holding, func(ctx context.Context, t *table) error { return t.search(ctx, span) })
 	holders := holdersIn(holding)
-	step(tables, func(ctx context.Context, t *table) error { return t.searchAfter(ctx, span, holders) })
+	step(tables, func(ctx context.Context, t *table) error { return t.searchHeld(ctx, span, holders) })
 	bursts := burstsIn(tables, span)
-	step(tables, func(ctx context.Context, t *table) error { return t.searchBefore(ctx, span, bursts) })
+	step(tables, func(ctx context.Context, t *table) error { return t.searchAt(ctx, span, bursts) })
 	writes := revisionsIn(tables)
 	step(tables, func(ctx context.Context, t *table) error { return t.date(ctx, span, writes) })
 	if err != nil {
@@ -239,8 +263,8 @@ func holdersIn(tables []*table) (holders []holder) {
 	return holders
 }
 
-// searchAfter lists what holders had of the type, and dates its removal by theirs. It then searches for the other deletions.
-func (t *table) searchAfter(ctx context.Context, span past.Span, holders []holder) error {
+// searchHeld lists what holders had of the type, and dates its removal by theirs. It then searches for the other deletions.
+func (t *table) searchHeld(ctx context.Context, span past.Span, holders []holder) error {
 	for _, h := range holders {
 		part := scope{namespace: h.name}
 		switch {
@@ -249,11 +273,11 @@ func (t *table) searchAfter(ctx context.Context, span past.Span, holders []holde
 		case h.isDefinition, !t.namespaced, t.scope.namespace != "" && t.scope.namespace != h.name:
 			continue
 		}
-		if done := fmt.Sprint(h.name, " before ", h.from); !t.journal.knows(h.from) && !t.journal.searched[done] {
-			if _, err := t.lookAt(ctx, []look{{part, h.from}}); err != nil {
+		if l := (look{part, h.from}); !t.journal.knows(h.from) && !t.journal.searched[l] {
+			t.journal.searched[l] = true
+			if _, err := t.lookAt(ctx, []look{l}); err != nil {
 				return err
 			}
-			t.journal.searched[done] = true
 		}
 		for _, e := range t.journal.at(below(t.key(part)), h.from) {
 			e.until = max(e.until, h.from)
@@ -261,16 +285,6 @@ func (t *table) searchAfter(ctx context.Context, span past.Span, holders []holde
 		}
 	}
 	return t.search(ctx, span)
-}
-
-// searchBefore lists the type at some revisions, and dates the deletions that this shows.
-func (t *table) searchBefore(ctx context.Context, span past.Span, revisions []int64) error {
-	for _, revision := range revisions {
-		if err := t.reach(ctx, revision); err != nil && !errors.Is(err, past.ErrForgotten) {
-			return err
-		}
-	}
-	return t.date(ctx, span, nil)
 }
 
 // burstsIn returns the revisions just before some series of deletions. Controllers' own deletions begin none.

@@ -19,12 +19,12 @@ type journal struct {
 	watched  []stretch      // all their changes are known; oldest first
 	lost     int64          // up to this revision, a deletion is left out because etcd has forgotten the object
 	lives    map[string][]*life
-	keys     []string        // those of lives, sorted; nil after a new one
-	searched map[string]bool // the keys, or the folder, that were looked for within the gaps
+	keys     []string      // those of lives, sorted; nil after a new one
+	searched map[look]bool // for unknown objects
 }
 
 func newJournal() *journal {
-	return &journal{listed: map[int64]bool{}, lives: map[string][]*life{}, searched: map[string]bool{}}
+	return &journal{listed: map[int64]bool{}, lives: map[string][]*life{}, searched: map[look]bool{}}
 }
 
 // stretch is the revisions after from, up to and including to.
@@ -45,6 +45,7 @@ type life struct {
 	versions []*version // oldest first; within a gap, some may be missing
 	gone     int64      // the first revision at which it is known to be removed, or 0
 	born     int64      // see created
+	settled  bool       // gone counts as the revision of its removal, although that may have been earlier
 	added    bool       // a watch has shown its creation
 }
 
@@ -58,6 +59,8 @@ type version struct {
 	// that watch, and the true one may be earlier. Only a removal shows its value.
 	opening bool
 	value   []byte
+	// outline is only the metadata. It stands for the value of a deleted object that its controller creates again.
+	outline []byte
 
 	marked     bool  // its deletion has begun
 	justMarked bool  // the metadata shows no write after that
@@ -194,6 +197,16 @@ func (j *journal) nearest(span past.Span, revision int64) (found []entry) {
 	return found
 }
 
+// living returns how many objects of a span are known to have existed at a revision, in whichever version.
+func (j *journal) living(span past.Span, revision int64) (count int) {
+	for l := range j.in(span) {
+		if l.versions[0].revision <= revision && revision <= l.last().until {
+			count++
+		}
+	}
+	return count
+}
+
 // certain returns those objects of a span that are known to have been current at a revision.
 func (j *journal) certain(span past.Span, revision int64) (found []sighting) {
 	for _, e := range j.at(span, revision) {
@@ -281,8 +294,8 @@ func (j *journal) see(span past.Span, revision int64, all []sighting) {
 // end records that an object was gone at a revision. Its later versions are those of an object that was undeleted in etcd.
 func (j *journal) end(l *life, revision int64) {
 	if i := slices.IndexFunc(l.versions, func(v *version) bool { return v.revision > revision }); i > 0 {
-		j.insert(&life{identity: l.identity, key: l.key, versions: slices.Clone(l.versions[i:]), gone: l.gone})
-		l.versions = l.versions[:i]
+		j.insert(&life{identity: l.identity, key: l.key, versions: slices.Clone(l.versions[i:]), gone: l.gone, settled: l.settled})
+		l.versions, l.settled = l.versions[:i], false
 	}
 	l.gone, l.last().until = revision, min(l.last().until, revision-1)
 }

@@ -3,6 +3,7 @@ package apiserver
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -87,6 +88,10 @@ func (t *table) page(ctx context.Context, namespace string, options metav1.ListO
 	}
 	err = meta.EachListItem(list, func(object runtime.Object) error {
 		s, err := t.sight(object)
+		names, onlyMetadata := object.(*metav1.PartialObjectMetadata)
+		if err == nil && onlyMetadata && found.revision < t.probed {
+			s.outline, err = t.outlineOf(s, *names)
+		}
 		found.objects = append(found.objects, s)
 		return err
 	})
@@ -177,21 +182,23 @@ func (t *table) present(ctx context.Context) (all listing, err error) {
 	return all, err
 }
 
-// collectBeside is collect if some of the objects are certain. If the API server counts no more than those, they need no list.
-func (t *table) collectBeside(ctx context.Context, s scope, revision int64, certain []sighting) ([]sighting, error) {
-	if len(certain) < 2*t.objectsPerLook() {
-		return t.collect(ctx, s, revision)
+// hasOnly reports whether the API server counts as many objects in a scope as are known, so that there are no others. It
+// doesn't ask if a list would cost little more.
+func (t *table) hasOnly(ctx context.Context, s scope, revision int64, known int) (same bool, err error) {
+	if known < 2*t.objectsPerLook() {
+		return false, nil
 	}
-	same := false
-	err := t.list(ctx, s, revision, false, 1, func(page listing) bool {
-		same = page.remaining != nil && int64(len(page.objects))+*page.remaining == int64(len(certain))
+	err = t.list(ctx, s, revision, false, 1, func(page listing) bool {
+		same = page.remaining != nil && int64(len(page.objects))+*page.remaining == int64(known)
 		return false
 	})
-	switch {
-	case err != nil:
-		return nil, err
-	case same:
-		return certain, nil
+	return same, err
+}
+
+// collectBeside is collect if some of the objects are certain. If there are no others, they need no list.
+func (t *table) collectBeside(ctx context.Context, s scope, revision int64, certain []sighting) ([]sighting, error) {
+	if same, err := t.hasOnly(ctx, s, revision, len(certain)); same || err != nil {
+		return certain, err
 	}
 	return t.collect(ctx, s, revision)
 }
@@ -220,6 +227,15 @@ func (t *table) sight(object runtime.Object) (s sighting, err error) {
 		s.value, err = whole.MarshalJSON()
 	}
 	return s, err
+}
+
+// outlineOf returns the outline of an object in an earlier list, or nil if its value may be needed.
+func (t *table) outlineOf(s sighting, o metav1.PartialObjectMetadata) ([]byte, error) {
+	if !t.source.options.Deletions || !t.remade() || !s.controlled {
+		return nil, nil
+	}
+	o.APIVersion, o.Kind, o.ResourceVersion, o.ManagedFields = t.resource.GroupVersion().String(), t.kind, "", nil
+	return json.Marshal(o)
 }
 
 // versionOf returns what the journal keeps of an object's metadata.

@@ -107,7 +107,8 @@ func (t *table) learn(ctx context.Context, span past.Span, revision int64) error
 	if !isKey(span) || revision > j.head {
 		return t.reach(ctx, revision)
 	}
-	if found := j.at(span, revision); j.knows(revision) || len(found) == 1 && found[0].until >= revision {
+	isKnown := func(e entry) bool { return e.until >= revision || e.settled && e.version == e.last() }
+	if j.knows(revision) || slices.ContainsFunc(j.at(span, revision), isKnown) {
 		return nil
 	}
 	all, err := t.collect(ctx, t.scopeOf(span), revision)

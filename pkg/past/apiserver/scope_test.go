@@ -43,6 +43,23 @@ func TestLargeObjectsComeInSmallPages(t *testing.T) {
 	}
 }
 
+// Changes alone don't make a type be listed again in search of short-lived objects.
+func TestChangedTypeIsListedAtBothEndsOfAGap(t *testing.T) {
+	t.Parallel()
+	const objects = 60
+	h := newHistory()
+	for i := range objects {
+		h.compacted = h.write("secrets", "a", fmt.Sprint("o", i), false)
+	}
+	for i := range objects {
+		h.started = h.write("secrets", "a", fmt.Sprint("o", i), i == objects/2)
+	}
+	wantDeleted(t, h.open(t, Options{Deletions: true}), fmt.Sprint("secrets/a/o", objects/2))
+	if h.listed > 3*objects {
+		t.Errorf("the lists had %d objects, of %d", h.listed, objects)
+	}
+}
+
 func TestWhatLeadsToOtherNamespaces(t *testing.T) {
 	const (
 		owned     = `, "ownerReferences": [{"apiVersion": "v1", "kind": "Namespace", "name": "a", "uid": "2"}]`

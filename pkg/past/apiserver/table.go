@@ -28,6 +28,7 @@ const (
 type table struct {
 	source     *Source
 	resource   schema.GroupVersionResource
+	kind       string
 	versions   []string // that are served
 	namespaced bool
 	folder     string // the beginning of its keys, with the last slash

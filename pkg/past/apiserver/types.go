@@ -88,7 +88,7 @@ func (s *Source) newTable(groupVersion string, r metav1.APIResource) *table {
 	if err != nil || !stored {
 		return nil
 	}
-	t := &table{source: s, resource: version.WithResource(r.Name), namespaced: r.Namespaced}
+	t := &table{source: s, resource: version.WithResource(r.Name), kind: r.Kind, namespaced: r.Namespaced}
 	t.folder = registry.Key(Prefix, version.Group, registry.Object{Resource: r.Name})
 	switch only := s.options.Only; {
 	case only.Name == "" && t.namespaced && t.folder != leases: // the control plane's Leases show the time

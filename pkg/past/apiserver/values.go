@@ -65,6 +65,9 @@ func (t *table) readValues(ctx context.Context, entries []entry, revisionOf func
 	for i, e := range entries {
 		e.version = cmp.Or(e.at(e.revision), e.version) // it may have turned out to be the opening version
 		entries[i] = e
+		if e.value == nil && e.gone > 0 {
+			e.value = e.outline
+		}
 		if revision, tries := revisionOf(e); tries && e.value == nil && !wanted[e.version] {
 			lacking[revision], wanted[e.version] = append(lacking[revision], e.life), true
 		}
