@@ -70,9 +70,15 @@ func (s *Source) complete(ctx context.Context, tables []*table, span past.Span, 
 	if err != nil {
 		return err
 	}
+	s.searching.Lock()
+	defer s.searching.Unlock()
 	hasGap := false
 	for t := range journalsOf(tables) {
-		gaps := t.journal.gaps(max(period.from, t.start()))
+		after := max(period.from, t.start())
+		if !isKey(span) { // one key is searched more closely
+			after = max(after, t.journal.searchedTo)
+		}
+		gaps := t.journal.gaps(after)
 		hasGap = hasGap || len(gaps) > 0 && gaps[0].from < period.to
 	}
 	if hasGap {

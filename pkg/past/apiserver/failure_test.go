@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -131,6 +132,35 @@ func TestWatchCacheThatIsNotReady(t *testing.T) {
 	now, err := s.Newest(t.Context(), []string{Prefix + "secrets/a/other"})
 	if len(now) != 1 || err != nil {
 		t.Errorf("got %v, %v", now, err)
+	}
+}
+
+// The objects of a namespace get the revision of its removal. A caller reads each just before that, also after another read of
+// the changes.
+func TestDatesWithinAGapStay(t *testing.T) {
+	t.Parallel()
+	h := newHistory()
+	h.write("namespaces", "", "a", false)
+	for i := range 10 {
+		h.compacted = h.write("secrets", "a", fmt.Sprint("o", i), false)
+	}
+	h.add(record{resource: "namespaces", name: "a", metadata: mark})
+	for i := range 10 {
+		h.write("secrets", "a", fmt.Sprint("o", i), true)
+	}
+	h.write("configmaps", "b", "other", false)
+	h.started = h.write("namespaces", "", "a", true)
+	s := h.open(t, Options{Deletions: true})
+	changes := changesOf(t, s, h.compacted)
+	changesOf(t, s, h.compacted)
+	lists := h.lists
+	for _, change := range changes {
+		if kv, err := past.Get(t.Context(), s, change.Key, change.ModRevision-1); change.Deleted && (kv == nil || err != nil) {
+			t.Errorf("%s is not there just before its deletion: %v", change.Key, err)
+		}
+	}
+	if h.lists > lists+2 {
+		t.Errorf("that has taken %d more lists", h.lists-lists)
 	}
 }
 

@@ -217,8 +217,6 @@ func (t *table) searchAt(ctx context.Context, span past.Span, revisions []int64)
 // searchGaps finds the deletions of a span that no watch has shown. What a namespace or a definition had is listed just
 // before its deletion, and needs no dates of its own. What other deletions took with them is looked for just before those.
 func (s *Source) searchGaps(ctx context.Context, tables []*table, span past.Span, several bool) error {
-	s.searching.Lock()
-	defer s.searching.Unlock()
 	var err error
 	step := func(tables []*table, do func(context.Context, *table) error) {
 		if err == nil {
@@ -240,6 +238,9 @@ func (s *Source) searchGaps(ctx context.Context, tables []*table, span past.Span
 	for t := range journalsOf(tables) {
 		for l := range t.journal.in(span) {
 			l.endBy(l.gone)
+		}
+		if whole := below(t.key(t.scope)); span.From <= whole.From && whole.End <= span.End {
+			t.journal.searchedTo = t.journal.head
 		}
 	}
 	return nil
@@ -295,7 +296,8 @@ func burstsIn(tables []*table, span past.Span) (bursts []int64) {
 	var began []int64
 	for t := range journalsOf(tables) {
 		for l := range t.journal.in(span) {
-			if l.began() > t.source.compacted.Load() && !l.last().controlled {
+			inexact := l.settled && !l.last().marked
+			if l.began() > t.source.compacted.Load() && !l.last().controlled && !inexact {
 				began = append(began, l.began())
 			}
 		}

@@ -21,6 +21,8 @@ type journal struct {
 	lives    map[string][]*life
 	keys     []string      // those of lives, sorted; nil after a new one
 	searched map[look]bool // for unknown objects
+	// searchedTo is the revision up to which the gaps were searched for all objects. Callers rely on the dates from that search.
+	searchedTo int64
 }
 
 func newJournal() *journal {
