@@ -8,6 +8,8 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,7 +30,9 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -487,5 +491,50 @@ func TestHiddenOwnerThatMayNotBeSeen(t *testing.T) {
 				t.Errorf("the owner is gone: %t; got %+v, %s", ownerIsGone, result.Outcome, h.now()[path])
 			}
 		})
+	}
+}
+
+// The API server is only the present. What it doesn't show, or shows with a later revision, has not been deleted.
+func TestHiddenWithASnapshot(t *testing.T) {
+	h := newHidden(t)
+	h.forbids = func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/secrets") }
+	h.put("secrets/shop/db", &corev1.Secret{ObjectMeta: metaOf("shop", "db")})
+	h.put("configmaps/shop/gone", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "gone")})
+	h.put("configmaps/shop/changed", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "changed")})
+	stream, err := h.raw.Snapshot(h.Context())
+	h.must(err)
+	content, err := io.ReadAll(stream)
+	path := filepath.Join(t.TempDir(), "snapshot.db")
+	h.must(errors.Join(err, stream.Close(), os.WriteFile(path, content, 0o600)))
+	h.delete("configmaps/shop/gone")
+	h.put("configmaps/shop/changed", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "changed"), Data: map[string]string{"color": "red"}})
+	h.forget()
+
+	o := h.options(everything)
+	o.Spec.Path, o.Spec.Scratch, o.Spec.APIServer = path, t.TempDir(), o.APIServer
+	plan, err := Prepare(h.Context(), o)
+	h.must(err)
+	if len(plan.Objects) != 1 || len(plan.Left) > 0 || !slices.Equal(plan.Unread, []string{"secrets"}) {
+		t.Errorf("the plan has %v, leaves %v, and has not read %v", plan.Objects, plan.Left, plan.Unread)
+	}
+	_, err = Run(h.Context(), plan)
+	h.must(errors.Join(err, plan.Close()))
+	h.wantExisting("configmaps/shop/gone")
+}
+
+func TestHiddenNamesOfATypeThatCannotBeRead(t *testing.T) {
+	h := newHidden(t)
+	h.forbids = func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/secrets") }
+	h.put("configmaps/shop/a", &corev1.ConfigMap{ObjectMeta: metaOf("shop", "a")})
+	h.forget()
+	h.delete("configmaps/shop/a")
+	named := everything
+	named.Names = []history.Name{{Name: "db", Key: "/registry/secrets/shop/db"}}
+	if _, err := Prepare(h.Context(), h.options(named)); !past.IsUnread(err) {
+		t.Errorf("got %v, want that Secrets can't be read", err)
+	}
+	named.Names = append(named.Names, history.Name{Name: "a", Key: "/registry/configmaps/shop/a"})
+	if plan := h.prepare(named); len(plan.Objects) != 1 || !strings.Contains(h.shortfalls, "secrets") {
+		t.Errorf("the plan has %v:\n%s", plan.Objects, h.said)
 	}
 }

@@ -80,7 +80,7 @@ func (c cluster) oneRole(t *testing.T) {
 	}
 	out, err := c.plugin(t, "undelete", "--as", "dev", "-n", "blog")
 	must(t, err)
-	contains(t, out, "you may not reach etcd", "not read, because they can't be listed", "configmap blog/own")
+	contains(t, out, "you may not reach etcd", "not known, because they can't be listed", "configmap blog/own")
 	out, _ = c.plugin(t, "at", c.revision(t), "--as", "dev", "-n", "blog", "--", "kubectl", "get", "configmaps", "-n", "default")
 	contains(t, out, "only namespace blog is read; to read another, give -n to kubectl etcd itself")
 	_, err = c.plugin(t, "undelete", "--as", "dev", "configmap/own", "-n", "blog", "--yes")
