@@ -97,7 +97,8 @@ func SameObject(was, is KeyValue) bool {
 	}
 	before, beforeErr := registry.Metadata(was.Value)
 	after, afterErr := registry.Metadata(is.Value)
-	return was.ModRevision == is.ModRevision || beforeErr == nil && afterErr == nil && before.UID == after.UID
+	readable := beforeErr == nil && afterErr == nil
+	return was.ModRevision == is.ModRevision || readable && before.UID == after.UID
 }
 
 // Sides says which values of a [Pair] are read.

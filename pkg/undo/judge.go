@@ -178,7 +178,7 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[string]string) (
 		case exists && kv.CreateRevision == o.stored.CreateRevision: // it was never deleted
 		case exists && !o.is(kv):
 			return w.judgeReplaced(ctx, o, kv)
-		case now.ModRevision == now.CreateRevision && !now.MayBeOlder && !isOutline(o.stored.KeyValue): // an undelete was interrupted before it finished with this object
+		case now.ModRevision == now.CreateRevision && !now.MayBeOlder && !isOutline(o.stored.KeyValue): // an undelete was interrupted before it had finished
 			return nil, nil
 		}
 		return &Left{}, nil // it is back

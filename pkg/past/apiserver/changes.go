@@ -96,8 +96,8 @@ func (t *table) changes(ctx context.Context, span past.Span, period stretch) (ch
 	for l := range t.journal.in(span) {
 		matters := all || slices.ContainsFunc(t.journal.lives[l.key], func(l *life) bool { return l.began() > start })
 		for _, v := range l.versions {
-			known := !v.opening && v.revision > start && (matters || t.journal.watches(v.revision))
-			if known && period.has(v.revision) {
+			known, wanted := !v.opening && v.revision > start, matters || t.journal.watches(v.revision)
+			if known && wanted && period.has(v.revision) {
 				written = append(written, entry{l, v})
 			}
 		}

@@ -47,7 +47,8 @@ func (t *table) looksFor(lives []*life, revision int64) (looks []look) {
 
 // lookAt adds lists to the journal. It passes over the revisions that were compacted meanwhile, and returns the last of those.
 func (t *table) lookAt(ctx context.Context, looks []look) (forgotten int64, err error) {
-	if t.looks += len(looks); t.looks > mostLooks {
+	t.looks += len(looks)
+	if t.looks > mostLooks {
 		return 0, t.unreadable(errTooMuch)
 	}
 	type answer struct {

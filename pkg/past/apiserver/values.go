@@ -125,7 +125,7 @@ func (e entry) borrowNext() bool {
 	}
 	next := e.versions[i]
 	e.value = next.value
-	if next.marked && !e.marked && (next.justMarked || !e.opening) {
+	if marks := next.justMarked || !e.opening; marks && next.marked && !e.marked {
 		e.value = withoutMark(next.value)
 	}
 	return true

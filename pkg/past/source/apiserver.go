@@ -47,7 +47,7 @@ func (r running) bracket(ctx context.Context, m Moment, state *State) (past.Brac
 	}
 	floor, _, err := state.Bounds(ctx)
 	b.Covered = b.Covered || noClock && m.now.Sub(m.at) <= past.CompactionInterval
-	if err == nil && (b.Latest < floor || hasArchive && !b.Covered) {
+	if lacks := b.Latest < floor || hasArchive && !b.Covered; lacks && err == nil {
 		err = furtherBack(state.Time)
 	}
 	return b, err

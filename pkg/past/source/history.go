@@ -108,7 +108,8 @@ func (s Spec) history(ctx context.Context, r reader, key string, from, to Moment
 		_, live := r.(running)
 		end := &Stretch{State: state, Running: live}
 		err := s.findEnds(ctx, end, Moment{}, to)
-		switch end.Last = max(end.Last, end.MaybeLast); { // too many changes are shown rather than too few
+		end.Last = max(end.Last, end.MaybeLast) // too many changes are shown rather than too few
+		switch {
 		case err != nil:
 			return found, err
 		case end.Last < found.From && from.IsZero():

@@ -112,7 +112,8 @@ func (s Spec) findEnds(ctx context.Context, stretch *Stretch, from, to Moment) e
 		return exactly(revision), err
 	}
 	first, err := locate(from)
-	switch stretch.First = first.Latest; {
+	stretch.First = first.Latest
+	switch {
 	case errors.Is(err, past.ErrForgotten) && floor == 1: // the cluster is younger, and nothing is forgotten
 		stretch.First = 1
 	case err != nil:
