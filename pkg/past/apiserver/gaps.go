@@ -225,7 +225,7 @@ func (s *Source) searchGaps(ctx context.Context, tables []*table, span past.Span
 		}
 	}
 	step(tables, func(ctx context.Context, t *table) error { return t.listOldest(ctx) })
-	holding := slices.DeleteFunc(slices.Clone(tables), func(t *table) bool { return !several || t.folder != namespaces && t.name() != definitions })
+	holding := slices.DeleteFunc(slices.Clone(tables), func(t *table) bool { return !several || !t.holds() })
 	step(holding, func(ctx context.Context, t *table) error { return t.search(ctx, span) })
 	holders := holdersIn(holding)
 	step(tables, func(ctx context.Context, t *table) error { return t.searchHeld(ctx, span, holders) })

@@ -38,6 +38,7 @@ func (s *Source) Covers(key string) bool {
 type trail struct {
 	since   int64              // the revision before the deletion of the namespace, or of a Helm release in it; 0 for none
 	owners  map[types.UID]bool // the cluster-scoped objects that were deleted
+	holder  bool               // another namespace or a definition was deleted, and had an owner
 	foreign bool               // a deleted object belongs to a Helm release in another namespace
 }
 
@@ -55,6 +56,9 @@ func (s *Source) ReachesBeyond(ctx context.Context) (bool, error) {
 	trail := s.trailIn(tables)
 	if trail.foreign || trail.since == 0 {
 		return trail.foreign, nil
+	}
+	if trail.holder { // its objects name no owner
+		return true, nil
 	}
 	var found atomic.Bool
 	see := func(o sighting) {
@@ -88,6 +92,9 @@ func (s *Source) trailIn(tables []*table) trail {
 				found.since = min(cmp.Or(found.since, began), began-1)
 			}
 			found.owners[l.uid] = !t.namespaced
+			if t.holds() && l.key != namespaces+within && len(last.owners) > 0 {
+				found.holder = true
+			}
 			found.foreign = found.foreign || t.namespaced && cmp.Or(last.release, within) != within
 		}
 	}

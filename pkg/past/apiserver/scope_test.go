@@ -76,6 +76,7 @@ func TestWhatLeadsToOtherNamespaces(t *testing.T) {
 	}{
 		"a namespace":                     {[]record{namespace, secret("b", "")}, false},
 		"a namespace with a dependent":    {[]record{namespace, secret("b", owned)}, true},
+		"a namespace that owns another":   {[]record{namespace, {resource: "namespaces", name: "b", metadata: owned}}, true},
 		"an uninstall":                    {[]record{secret("a", fmt.Sprintf(status, "uninstalling")), secret("b", fmt.Sprintf(installed, "b"))}, false},
 		"an uninstall in two namespaces":  {[]record{secret("b", fmt.Sprintf(installed, "a")), secret("a", fmt.Sprintf(status, "uninstalling"))}, true},
 		"a record that Helm has pruned":   {[]record{secret("a", fmt.Sprintf(status, "superseded")), secret("b", fmt.Sprintf(installed, "a"))}, false},

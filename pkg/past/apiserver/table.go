@@ -74,6 +74,9 @@ func isCustom(group string) bool {
 // transient reports whether the control plane constantly rewrites objects of this type.
 func (t *table) transient() bool { return t.folder == leases || t.folder == Prefix+"events/" }
 
+// holds reports whether objects of this type take others with them without being their owners.
+func (t *table) holds() bool { return t.folder == namespaces || t.name() == definitions }
+
 // remade reports whether controllers create the objects of this type again by themselves.
 func (t *table) remade() bool {
 	return t.folder == Prefix+"pods/" || t.folder == Prefix+"endpointslices/"
