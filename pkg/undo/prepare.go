@@ -201,7 +201,8 @@ func (u *undeleter) cautions(plan *Plan) Cautions {
 		OtherEtcds:       slices.DeleteFunc(slices.Clone(u.OtherEtcds), history.IsTransient),
 		PastAdmission:    u.mode != modeThroughAPI && len(plan.Objects) > 0,
 	}
-	if at := plan.DeletedAt; at != nil && !u.Spec.NamesBackup() && slices.ContainsFunc(plan.Objects, isGone) {
+	inEtcd := !u.Spec.NamesBackup() && !u.onlyCached()
+	if at := plan.DeletedAt; at != nil && inEtcd && slices.ContainsFunc(plan.Objects, isGone) {
 		c.ForgottenFrom = at.Add(u.remembered())
 	}
 	if u.held != nil {

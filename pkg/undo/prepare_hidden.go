@@ -109,6 +109,11 @@ func (u *undeleter) noteHidden(ctx context.Context, plan *Plan) error {
 // readsAPIServer reports whether the API server is the past, and not only the present.
 func (u *undeleter) readsAPIServer() bool { return u.APIServer != nil && u.running }
 
+// onlyCached reports whether etcd has already forgotten the plan's objects, and the watch cache has shown them.
+func (u *undeleter) onlyCached() bool {
+	return u.readsAPIServer() && u.before > 0 && u.before < u.APIServer.Compacted()
+}
+
 // unreadName returns why the API server doesn't show the objects of a name, or nil.
 func (u *undeleter) unreadName(name history.Name) *past.UnreadError {
 	if u.APIServer == nil || name.Key == "" {
@@ -146,7 +151,7 @@ func (u *undeleter) noteReach(plan *Plan) {
 	default:
 		plan.Notes = append(plan.Notes, Note{Text: fmt.Sprintf(lost, SomeTypes(types))})
 	}
-	if plan.Target.has(crds) && plan.kept.Revision < u.APIServer.Compacted() {
+	if plan.Target.has(crds) && u.onlyCached() {
 		u.User.Warn(warning.Shortfall("custom resources stay deleted, because the API server has dropped them with their CRD, and etcd has forgotten them"))
 	}
 }
@@ -276,6 +281,9 @@ func SomeTypes(types []string) string {
 func (u *undeleter) keepHint() command.Text {
 	if u.APIServer == nil {
 		return keepHistory
+	}
+	if u.onlyCached() {
+		return command.Textf("only the API server's memory has what was deleted, until it restarts or has 100 newer changes of that type; bring it back soon")
 	}
 	moment := "TIME"
 	if u.before > 0 {
