@@ -201,7 +201,8 @@ func (u *undeleter) cautions(plan *Plan) Cautions {
 		OtherEtcds:       slices.DeleteFunc(slices.Clone(u.OtherEtcds), history.IsTransient),
 		PastAdmission:    u.mode != modeThroughAPI && len(plan.Objects) > 0,
 	}
-	if at := plan.DeletedAt; at != nil && !u.Spec.NamesBackup() && slices.ContainsFunc(plan.Objects, isGone) {
+	inEtcd := !u.Spec.NamesBackup() && !u.onlyCached()
+	if at := plan.DeletedAt; at != nil && inEtcd && slices.ContainsFunc(plan.Objects, isGone) {
 		c.ForgottenFrom = at.Add(u.remembered())
 	}
 	if u.held != nil {
@@ -281,7 +282,7 @@ func (u *undeleter) admit(ctx context.Context, plan *Plan) error {
 // remembered returns how long etcd keeps a change at least. That is the usual time, unless its history is known to be shorter.
 func (u *undeleter) remembered() time.Duration {
 	if l := u.deletions; l != nil && l.Compacted && !l.End.IsZero() {
-		return min(l.End.Sub(l.TimeOf(l.From)), past.CompactionInterval)
+		return min(l.End.Sub(l.TimeOf(l.Start())), past.CompactionInterval)
 	}
 	return past.CompactionInterval
 }
