@@ -45,11 +45,25 @@ func (u *undeleter) await(ctx context.Context, shown *Plan) (plan *Plan, early R
 				return err
 			})
 		}
-		if err != nil || len(remaining) == 0 {
-			return plan, early, err
+		if err != nil {
+			return nil, early, err
+		}
+		u.nameCancelled(shown, plan)
+		if len(remaining) == 0 {
+			return plan, early, nil
 		}
 		if err := u.bringBackEarly(ctx, plan, early); err != nil {
 			return nil, early, err
+		}
+	}
+}
+
+// nameCancelled names the deletions that have not ended during the wait, and that are cancelled instead.
+func (u *undeleter) nameCancelled(shown, plan *Plan) {
+	announced := namesOf(slices.DeleteFunc(slices.Clone(shown.Objects), isGone))
+	for _, o := range plan.Objects {
+		if o.Held != "" && !announced[o.Object] {
+			u.notice("%s: its deletion waits for %s, and is cancelled", o.String(), o.Held)
 		}
 	}
 }

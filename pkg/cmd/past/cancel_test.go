@@ -132,7 +132,7 @@ func TestClaimOfAnOwnerThatComesBack(t *testing.T) {
 	for _, args := range []string{"sts/db", "--since 1"} {
 		s.remove(owner)
 		s.mark(claimPath, heldClaim, ownedBy(owner))
-		s.says(0, "undelete -o wide "+args+atOnce, "waiting until", "1 persistentvolumeclaim, 1 statefulset")
+		s.says(0, "undelete -o wide "+args+atOnce, "waiting until", "waits for the Pod writer, and is cancelled")
 		s.wantGoing(false, claimPath)
 	}
 
