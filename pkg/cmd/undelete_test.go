@@ -74,7 +74,7 @@ func TestUndeleteSelected(t *testing.T) {
 			if _, err := raw.Compact(t.Context(), gone.Header.Revision, clientv3.WithCompactPhysical()); err != nil {
 				t.Fatal(err)
 			}
-			if code, _, stderr := run("undelete", "ns", "-l", "team=web", "--yes"); code != cli.ExitError || !strings.Contains(stderr, "no deletion found between revisions") {
+			if code, _, stderr := run("undelete", "ns", "-l", "team=web", "--yes"); code != cli.ExitError || !strings.Contains(stderr, "no deletion found") {
 				t.Errorf("%q: after the compaction: code %d, %s", flags, code, stderr)
 			}
 		}

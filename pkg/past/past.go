@@ -13,7 +13,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -288,21 +287,6 @@ func followLives(ctx context.Context, s Source, prefix string, floor, head int64
 	return lives, nil
 }
 
-// Existing returns the objects of a prefix that existed at a revision, as if they had been deleted after it.
-func Existing(ctx context.Context, s Source, prefix string, revision int64) (map[string]*Deletion, error) {
-	found := map[string]*Deletion{}
-	for kv, err := range s.Range(ctx, below(prefix), revision) {
-		if err != nil {
-			return nil, err
-		}
-		var l life
-		l.see(Change{KeyValue: kv})
-		found[kv.Key] = cmp.Or(l.current, &l.whole)
-		found[kv.Key].Whole = revision
-	}
-	return found, nil
-}
-
 // below returns the span of all keys that begin with a prefix, which ends with a slash.
 func below(prefix string) Span {
 	return Span{From: prefix, End: prefix[:len(prefix)-1] + "0"} // the character after the slash
@@ -312,39 +296,4 @@ func below(prefix string) Span {
 func terminating(value []byte) bool {
 	object, err := registry.Metadata(value)
 	return err == nil && object.DeletionTimestamp != nil
-}
-
-// held is a source with a part of one revision in memory.
-type held struct {
-	Source
-	revision int64
-	kvs      []KeyValue
-}
-
-// Hold reads the keys of a span that want accepts into memory, as they were at a revision. The source that it returns
-// has them even when s has forgotten the revision. At that revision it has no other keys.
-func Hold(ctx context.Context, s Source, span Span, revision int64, want func(KeyValue) bool) (Source, error) {
-	h := &held{Source: s, revision: revision}
-	for kv, err := range Select(ctx, s, span, revision, want) {
-		if err != nil {
-			return nil, err
-		}
-		h.kvs = append(h.kvs, kv)
-	}
-	return h, nil
-}
-
-// Range implements [Source].
-func (h *held) Range(ctx context.Context, span Span, revision int64) iter.Seq2[KeyValue, error] {
-	if revision != h.revision {
-		return h.Source.Range(ctx, span, revision)
-	}
-	return func(yield func(KeyValue, error) bool) {
-		from, _ := slices.BinarySearchFunc(h.kvs, span.From, func(kv KeyValue, key string) int { return strings.Compare(kv.Key, key) })
-		for i, kv := range h.kvs[from:] {
-			if kv.Key >= span.End || span.Limit > 0 && int64(i) == span.Limit || !yield(kv, nil) {
-				return
-			}
-		}
-	}
 }

@@ -234,43 +234,6 @@ func TestGone(t *testing.T) {
 	}
 }
 
-// What is held in memory is still there when etcd has forgotten it.
-func TestHold(t *testing.T) {
-	t.Parallel()
-	client, raw := start(t)
-	for _, name := range []string{"a", "b", "c"} {
-		put(t, raw, "/registry/x/"+name, name)
-	}
-	then := put(t, raw, "/registry/y", "")
-	span := past.Span{From: "/registry/", End: "/registry0"}
-	held, err := past.Hold(t.Context(), past.Live{Client: client}, span, then, func(kv past.KeyValue) bool { return kv.Key != "/registry/x/b" })
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{"a", "b", "c"} {
-		if _, err := raw.Delete(t.Context(), "/registry/x/"+name); err != nil {
-			t.Fatal(err)
-		}
-	}
-	now := put(t, raw, "/registry/y", "changed")
-	if _, err := raw.Compact(t.Context(), now); err != nil {
-		t.Fatal(err)
-	}
-	var gone []string
-	for lost, err := range past.Gone(t.Context(), held, span, then, now, func(string) bool { return true }) {
-		if err != nil {
-			t.Fatal(err)
-		}
-		gone = append(gone, lost.Key+"="+string(lost.Value))
-	}
-	if want := []string{"/registry/x/a=a", "/registry/x/c=c"}; !slices.Equal(gone, want) {
-		t.Errorf("got %q, want %q", gone, want)
-	}
-	if kv, err := past.Get(t.Context(), held, "/registry/y", now); err != nil || kv == nil || string(kv.Value) != "changed" {
-		t.Errorf("now it has %v, %v", kv, err)
-	}
-}
-
 func start(t *testing.T) (*etcd.Client, *clientv3.Client) {
 	t.Helper()
 	cluster := etcdtest.Start(t, 1, etcdtest.Options{Plain: true})

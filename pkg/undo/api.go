@@ -113,6 +113,7 @@ func finished(object *unstructured.Unstructured) bool {
 	conditions, _, _ := unstructured.NestedSlice(object.Object, "status", "conditions")
 	return slices.ContainsFunc(conditions, func(condition any) bool {
 		c, ok := condition.(map[string]any)
-		return ok && c["status"] == "True" && (c["type"] == "Complete" || c["type"] == "Failed")
+		ends := c["type"] == "Complete" || c["type"] == "Failed"
+		return ok && ends && c["status"] == "True"
 	})
 }

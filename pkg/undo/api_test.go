@@ -55,8 +55,11 @@ func TestCreateRefused(t *testing.T) {
 		return true, nil, apierrors.NewInternalError(errors.New("failed calling webhook"))
 	})
 	done, err := createCopies(t, API{Client: client, Mapper: served{mapper}}, c.plan(shop).Objects)
-	if err != nil || done.Written != 2 || len(done.Conflict) != 1 || !strings.Contains(done.Conflict[0].Reason.String(), "failed calling webhook") {
-		t.Errorf("got %+v, %v", done, err)
+	if err != nil || done.Written != 2 || len(done.Conflict) != 1 {
+		t.Fatalf("got %+v, %v", done, err)
+	}
+	if why := done.Conflict[0].Reason.String(); !strings.Contains(why, "failed calling webhook") {
+		t.Error(why)
 	}
 }
 
