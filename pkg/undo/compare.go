@@ -17,7 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/yamltext"
 )
 
 // Comparison is how one object differs from its earlier state.
@@ -84,7 +84,7 @@ func diffSides(now, then *unstructured.Unstructured) ([2]Side, error) {
 		}
 		unstructured.RemoveNestedField(shown.Object, "status")
 		dropNulls(shown.Object, scheme.Scheme.Recognizes(shown.GroupVersionKind()))
-		encoded, err := render.YAML(shown.Object)
+		encoded, err := yamltext.Marshal(shown.Object)
 		if err != nil {
 			return sides, fmt.Errorf("write YAML: %w", err)
 		}
