@@ -57,6 +57,7 @@ linters:
             - "**/pkg/input/*.go"
             - "**/pkg/logs/*.go"
             - "**/pkg/parallel/*.go"
+            - "**/pkg/yamltext/*.go"
             - "**/pkg/warning/*.go"
             - "**/pkg/render/*.go"
             - "!$test"
@@ -74,6 +75,7 @@ linters:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/input$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/logs$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/parallel$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/yamltext$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/warning$
         data:
           list-mode: lax
@@ -103,6 +105,7 @@ linters:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/input$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/logs$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/parallel$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/yamltext$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/registry$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/segment$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot$
@@ -130,6 +133,7 @@ linters:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/node/files$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/logs$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/parallel$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/yamltext$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/registry$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/relay$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/store$
@@ -173,6 +177,7 @@ linters:
             - github.com/kubectl-etcd/kubectl-etcd/pkg/node/check$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/node/files$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/parallel$
+            - github.com/kubectl-etcd/kubectl-etcd/pkg/yamltext$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/registry$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/relay$
             - github.com/kubectl-etcd/kubectl-etcd/pkg/segment$
