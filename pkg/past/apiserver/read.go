@@ -41,7 +41,7 @@ func (s *Source) read(ctx context.Context, span past.Span, revision int64, among
 	return err
 }
 
-// reachAll lets many types know a revision, side by side. It returns the revision, which for 0 is that of the present.
+// reachAll reads many types at a revision in parallel, and returns that revision. For 0, it uses the current revision.
 func (s *Source) reachAll(ctx context.Context, tables []*table, revision int64) (_ int64, err error) {
 	if revision == 0 {
 		s.stale.Store(true)

@@ -15,7 +15,7 @@ import (
 type Omission struct {
 	Object
 	Reason reason.Reason
-	// Revision is the one at which its deletion began, or that of the object which it followed.
+	// Revision is when its deletion began. If another deletion has caused it, it is when that deletion began.
 	Revision int64
 	// Values are its own, and those of all that followed from it. They are nil unless it was deleted just before a named object.
 	Values []past.KeyValue

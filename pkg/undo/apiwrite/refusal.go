@@ -40,8 +40,8 @@ var (
 	serviceHost   = regexp.MustCompile(`https://[a-z0-9-]+\.([a-z0-9-]+)\.svc\b`)
 )
 
-// FailedWebhook reports whether the API server could not call a webhook. namespace is that of the webhook's Service, or "" if the error doesn't
-// name it, as for a Service without endpoints.
+// FailedWebhook reports whether the API server could not call a webhook. It also returns the namespace of the webhook's
+// Service, or "" if the error doesn't name it, for example if the Service has no endpoints.
 func FailedWebhook(err error) (namespace string, failed bool) {
 	if err == nil || !failedWebhook.MatchString(err.Error()) {
 		return "", false
