@@ -9,12 +9,11 @@ import (
 	"strings"
 	"time"
 
-	pastcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/past"
-
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	pastcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"

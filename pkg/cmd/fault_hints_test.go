@@ -12,6 +12,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -80,7 +81,7 @@ func TestHintsOfCauses(t *testing.T) {
 		{restore.CheckBaseSpace(store.Base{Info: store.Info{Size: 1 << 62}}, t.TempDir()), cli.ExitError, "--scratch-dir DIR"},
 		{restore.CheckFree("base of revision 1", 1<<62, t.TempDir()), cli.ExitError, "--out-dir DIR"},
 		{errors.Join(recover.ErrRefused, restore.ErrNoScratchSpace), cli.ExitGivenUp, "remove the cause"},
-		{errors.Join(store.ErrNoBase, restore.ErrAfterLatest), cli.ExitError, "--latest"},
+		{errors.Join(store.ErrNoBase, archive.ErrAfterLatest), cli.ExitError, "--latest"},
 		{registry.ErrKMS, cli.ExitError, "only the API server"},
 		{recover.ErrNotReady, cli.ExitGivenUp, "--give-up-after DURATION"},
 		{recover.ErrAlone, cli.ExitGivenUp, "open that port"},
@@ -99,7 +100,7 @@ func TestHintsOfCauses(t *testing.T) {
 func TestHintsOfThePastNameNoFlagOfARestore(t *testing.T) {
 	for _, name := range []string{"at", "history", "diff", "revert", "undelete"} {
 		for _, err := range []error{
-			errors.Join(store.ErrNoBase, restore.ErrAfterLatest), &source.ClocksError{Err: restore.ErrClocks}, source.ErrNoTimes, &source.LostStateError{Readable: 7},
+			errors.Join(store.ErrNoBase, archive.ErrAfterLatest), &source.ClocksError{Err: archive.ErrClocks}, source.ErrNoTimes, &source.LostStateError{Readable: 7},
 		} {
 			s, _, _ := clitest.NewSession(nil)
 			hints := strings.Join(s.Explain(err, "kubectl etcd "+name).Hints, "\n")

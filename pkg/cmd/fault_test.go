@@ -10,10 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
@@ -43,6 +41,8 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tune/rollout"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/tunnel"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
 )
 
 // sentinels are all errors of ours that a user may see, by package and name.
@@ -76,7 +76,7 @@ var sentinels = map[string]error{
 	"restore.ErrExists":   restore.ErrExists,
 	"restore.ErrNoMember": restore.ErrNoMember, "restore.ErrMembers": restore.ErrMembers, "restore.ErrNoSpace": restore.ErrNoSpace,
 	"restore.ErrHash": restore.ErrHash, "restore.ErrRunning": restore.ErrRunning, "restore.ErrNoLog": restore.ErrNoLog,
-	"restore.ErrGap": restore.ErrGap, "restore.ErrFork": restore.ErrFork, "restore.ErrNotCaptured": restore.ErrNotCaptured, "restore.ErrClocks": restore.ErrClocks,
+	"restore.ErrGap": restore.ErrGap, "archive.ErrFork": archive.ErrFork, "restore.ErrNotCaptured": restore.ErrNotCaptured, "archive.ErrClocks": archive.ErrClocks,
 	"segment.ErrDamaged": segment.ErrDamaged, "segment.ErrVersion": segment.ErrVersion, "segment.ErrTooLarge": segment.ErrTooLarge, "segment.ErrTimeBack": segment.ErrTimeBack,
 	"snapshot.ErrNotSnapshot": snapshot.ErrNotSnapshot, "snapshot.ErrNoChecksum": snapshot.ErrNoChecksum, "snapshot.ErrDamaged": snapshot.ErrDamaged, "snapshot.ErrOutside": snapshot.ErrOutside,
 	"store.ErrDamaged": store.ErrDamaged, "store.ErrExists": store.ErrExists, "store.ErrNotFound": store.ErrNotFound, "store.ErrSealed": store.ErrSealed,
@@ -92,7 +92,7 @@ var sentinels = map[string]error{
 	"agent.ErrFolderNode": agent.ErrFolderNode, "agent.ErrNotStarted": agent.ErrNotStarted, "agent.ErrNotReadBack": agent.ErrNotReadBack,
 	"recover.ErrAlone": recover.ErrAlone, "recover.ErrNotAllBack": recover.ErrNotAllBack, "recover.ErrKubelet": recover.ErrKubelet, "recover.ErrNotReady": recover.ErrNotReady,
 	"recover.ErrNotLost": recover.ErrNotLost, "maintain.ErrSameName": maintain.ErrSameName, "maintain.ErrNoList": maintain.ErrNoList,
-	"registry.ErrKMS": registry.ErrKMS, "snapshot.ErrGzip": snapshot.ErrGzip, "restore.ErrNoScratchSpace": restore.ErrNoScratchSpace, "restore.ErrAfterLatest": restore.ErrAfterLatest,
+	"registry.ErrKMS": registry.ErrKMS, "snapshot.ErrGzip": snapshot.ErrGzip, "restore.ErrNoScratchSpace": restore.ErrNoScratchSpace, "archive.ErrAfterLatest": archive.ErrAfterLatest,
 	"store.ErrIdentity": store.ErrIdentity, "store.ErrTrustedWriter": store.ErrTrustedWriter, "store.ErrSigner": store.ErrSigner,
 	"source.ErrNoTimes": source.ErrNoTimes, "source.ErrNoChanges": source.ErrNoChanges, "source.ErrNoScratch": source.ErrNoScratch,
 	"source.ErrSigned": source.ErrSigned, "store.ErrNotSigning": store.ErrNotSigning,

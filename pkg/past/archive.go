@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -23,7 +24,7 @@ import (
 // OpenArchive returns a source with an archive's base and the changes after it, up to the revision of the plan. It
 // keeps both in encrypted temporary files in scratchDir. If the base does not fit there,
 // the error is [restore.ErrNoSpace].
-func OpenArchive(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan, scratchDir string) (_ *Records, err error) {
+func OpenArchive(ctx context.Context, a *store.Archive, plan *archive.ReadPlan, scratchDir string) (_ *Records, err error) {
 	base, err := fetchBase(ctx, a, plan, scratchDir)
 	if err != nil {
 		return nil, err
@@ -37,7 +38,7 @@ func OpenArchive(ctx context.Context, a *store.Archive, plan *restore.ArchivePla
 	if r, err = newRecords(ctx, base, base.Size()); err != nil {
 		return nil, fmt.Errorf("read base: %w", err)
 	}
-	reading := restore.ReadChain(ctx, a, plan.Timeline.ID, plan.Chain)
+	reading := archive.ReadChain(ctx, a, plan.Timeline.ID, plan.Chain)
 	next, stop := restore.Changes(func() (segment.Record, error) {
 		record, err := reading.Next()
 		if change, ok := record.(segment.Change); ok && change.Revision > plan.Revision {
@@ -59,7 +60,7 @@ func OpenArchive(ctx context.Context, a *store.Archive, plan *restore.ArchivePla
 // for [FindArchivedDeletion].
 func OpenDeleted(ctx context.Context, a *store.Archive, c *store.Contents, key string, exists bool, keys registry.Keys, scratchDir string) (*Records, int64, error) {
 	for all := false; ; all = true {
-		var when restore.When
+		var when archive.When
 		switch deletion, err := FindArchivedDeletion(ctx, a, c, key, exists, all, keys, scratchDir); {
 		case errors.Is(err, ErrNotDeleted):
 			when.Latest = true
@@ -68,7 +69,7 @@ func OpenDeleted(ctx context.Context, a *store.Archive, c *store.Contents, key s
 		default:
 			when.Revision = segment.Revision(deletion.Whole)
 		}
-		plan, err := restore.PlanArchive(ctx, a, c, when)
+		plan, err := archive.Plan(ctx, a, c, when)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -205,7 +206,7 @@ func checkLastDeletion(ctx context.Context, a *store.Archive, c *store.Contents,
 // createdIn returns the revision that last created a key, or 0 if a base has no version of it. intact is false if the key
 // is missing at the base's end, or its deletion had begun.
 func createdIn(ctx context.Context, a *store.Archive, timeline store.Timeline, b store.Base, key string, keys registry.Keys, scratchDir string) (created int64, intact bool, err error) {
-	plan := &restore.ArchivePlan{Timeline: timeline, Revision: b.Info.Last, Chain: store.Chain{Base: b}}
+	plan := &archive.ReadPlan{Timeline: timeline, Revision: b.Info.Last, Chain: store.Chain{Base: b}}
 	kv, gone, err := keyInBase(ctx, a, plan, key, keys, scratchDir)
 	if err != nil || kv == nil {
 		return 0, false, err
@@ -294,7 +295,7 @@ func ArchivedHistory(ctx context.Context, a *store.Archive, c *store.Contents, s
 		}
 	}
 	return edits(changes, func(revision int64) (_ *KeyValue, err error) {
-		plan, err := restore.PlanArchive(ctx, a, c, restore.When{Revision: segment.Revision(revision)})
+		plan, err := archive.Plan(ctx, a, c, archive.When{Revision: segment.Revision(revision)})
 		if errors.Is(err, store.ErrNoBase) || errors.Is(err, store.ErrGap) {
 			return nil, nil
 		}

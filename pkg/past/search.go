@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/parallel"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -18,7 +19,7 @@ import (
 )
 
 // fetchBase copies the base of a plan into an encrypted temporary file, which the caller closes.
-func fetchBase(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan, scratchDir string) (*durable.Scratch, error) {
+func fetchBase(ctx context.Context, a *store.Archive, plan *archive.ReadPlan, scratchDir string) (*durable.Scratch, error) {
 	if err := restore.CheckBaseSpace(plan.Chain.Base, cmp.Or(scratchDir, os.TempDir())); err != nil {
 		return nil, err
 	}
@@ -38,7 +39,7 @@ func fetchBase(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan,
 
 // ArchivedKey returns a key at the revision of a plan, or nil if it did not exist. It reads only the segments that may
 // change the key, and the base if none does.
-func ArchivedKey(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan, key string, keys registry.Keys, scratchDir string) (*KeyValue, error) {
+func ArchivedKey(ctx context.Context, a *store.Archive, plan *archive.ReadPlan, key string, keys registry.Keys, scratchDir string) (*KeyValue, error) {
 	segments := a.MayChange(ctx, plan.Timeline, plan.Chain.Segments, key)
 	slices.Reverse(segments)
 	for changes, err := range changesOf(ctx, a, plan.Timeline.ID, segments, key, keys) {
@@ -63,7 +64,7 @@ func ArchivedKey(ctx context.Context, a *store.Archive, plan *restore.ArchivePla
 }
 
 // keyInBase returns the last version of a key in a base, up to the plan's revision, and whether it was deleted by then.
-func keyInBase(ctx context.Context, a *store.Archive, plan *restore.ArchivePlan, key string, keys registry.Keys, scratchDir string) (found *KeyValue, gone bool, err error) {
+func keyInBase(ctx context.Context, a *store.Archive, plan *archive.ReadPlan, key string, keys registry.Keys, scratchDir string) (found *KeyValue, gone bool, err error) {
 	base, err := fetchBase(ctx, a, plan, scratchDir)
 	if err != nil {
 		return nil, false, err

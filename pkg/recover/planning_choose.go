@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 )
 
 // sourceKind is a kind of data.
@@ -44,7 +44,7 @@ func (s dataSource) name(file string) string {
 
 // archiveSource is the state that a request has found in its archive.
 type archiveSource struct {
-	Plan    *restore.ArchivePlan
+	Plan    *archive.ReadPlan
 	Highest int64 // the highest revision of all timelines
 }
 

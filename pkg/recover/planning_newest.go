@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
@@ -68,7 +68,7 @@ func (r *Request) archiveFor(ctx context.Context, nodes []*Remote) (archiveCompa
 		if err != nil {
 			return archiveComparison{}, err
 		}
-		return archiveComparison{Newer: plan, Archive: &archiveSource{Plan: plan.ArchivePlan, Highest: plan.Highest}}, nil
+		return archiveComparison{Newer: plan, Archive: &archiveSource{Plan: plan.ReadPlan, Highest: plan.Highest}}, nil
 	case r.hasSource(), r.Back, Quorum(nodes) && !isRevived(nodes):
 		return archiveComparison{}, nil
 	}
@@ -152,7 +152,7 @@ func compareArchives(ctx context.Context, s source.Spec, left survivingData) (c 
 				c.Unused, c.Forgone = append(c.Unused, err), max(c.Forgone, k.Highest)
 			}
 		case c.Archive == nil && k.End.Revision > 0:
-			c.Archive = &archiveSource{Plan: &restore.ArchivePlan{Revision: segment.Revision(k.End.Revision)}, Highest: k.Highest}
+			c.Archive = &archiveSource{Plan: &archive.ReadPlan{Revision: segment.Revision(k.End.Revision)}, Highest: k.Highest}
 		}
 		if c.Newer != nil {
 			newest = int64(c.Newer.Revision)
@@ -220,6 +220,6 @@ func (c *archiveComparison) try(ctx context.Context, s source.Spec, k source.Kno
 	if c.Newer != nil {
 		_ = c.Newer.Close() // only read
 	}
-	c.Newer, c.Known, c.Archive = plan, k, &archiveSource{Plan: plan.ArchivePlan, Highest: plan.Highest}
+	c.Newer, c.Known, c.Archive = plan, k, &archiveSource{Plan: plan.ReadPlan, Highest: plan.Highest}
 	return nil
 }

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -33,7 +33,7 @@ func (r Request) Send(ctx context.Context, to *Remote, archive *source.Plan) (*R
 	}
 	var review *Review
 	err := archive.WithBase(ctx, func() (err error) {
-		review, err = sendArchive(ctx, to, archive.Archive, archive.ArchivePlan)
+		review, err = sendArchive(ctx, to, archive.Archive, archive.ReadPlan)
 		return err
 	})
 	if err != nil {
@@ -56,13 +56,13 @@ func sendFile(ctx context.Context, to *Remote, from *source.Restorable) (*Review
 }
 
 // sendArchive gives a node the base and the changes of a plan. The node keeps nothing of a backup that broke off.
-func sendArchive(ctx context.Context, to *Remote, from *store.Archive, p *restore.ArchivePlan) (*Review, error) {
+func sendArchive(ctx context.Context, to *Remote, from *store.Archive, p *archive.ReadPlan) (*Review, error) {
 	base, err := from.ReadBase(ctx, p.Timeline.ID, p.Chain.Base)
 	if err != nil {
 		return nil, err
 	}
 	defer base.Close() //nolint:errcheck // reading it to its end has checked it
-	changes := restore.ReadChain(ctx, from, p.Timeline.ID, p.Chain)
+	changes := archive.ReadChain(ctx, from, p.Timeline.ID, p.Chain)
 	info := p.Chain.Base.Info
 	review, err := to.Send(ctx, RemoteBackup{
 		Snapshot: base, Size: info.Size, Changes: changes.Next, Revision: int64(p.Revision), Voters: len(info.Identity.Members),

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
@@ -53,7 +54,7 @@ func requested(r Request, phase Phase, members ...string) change {
 }
 
 func archiveAt(base, revision segment.Revision) *archiveSource {
-	a := &archiveSource{Plan: &restore.ArchivePlan{Revision: revision}, Highest: 900}
+	a := &archiveSource{Plan: &archive.ReadPlan{Revision: revision}, Highest: 900}
 	a.Plan.Chain.Base.Info.Last = base
 	return a
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/lock"
@@ -34,7 +35,7 @@ var sentinels = node.Sentinels{
 var backupFlaws = node.Sentinels{
 	{Code: "partial", Err: ErrPartial},
 	{Code: "hash", Err: restore.ErrHash},
-	{Code: "fork", Err: restore.ErrFork},
+	{Code: "fork", Err: archive.ErrFork},
 	{Code: "gap", Err: restore.ErrGap},
 	{Code: "damaged", Err: snapshot.ErrDamaged},
 }

@@ -25,7 +25,7 @@ type Advanced struct {
 // beyond the revision; changes is nil if there are none. The caller still has to sync the file.
 //
 // It needs a few MiB of memory, plus 60 bytes for each key with a lease and 100 for each lease. Errors are ErrGap,
-// ErrFork, ErrNotCaptured, ErrHash, and those of changes and of the file.
+// archive.ErrFork, ErrNotCaptured, ErrHash, and those of changes and of the file.
 func Advance(ctx context.Context, base *snapshot.File, revision int64, changes Changes, voters int) (*Advanced, error) {
 	if last := base.Contents.Revision; changes == nil && (revision == last || revision == 0) {
 		return &Advanced{base, &Moment{Revision: last, Base: last}, &Proof{Voters: voters, Reason: noHashes}}, nil

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -30,7 +31,7 @@ func TestPlanOfManySegments(t *testing.T) {
 			store.Segment{Name: segment.Name{First: 10*i + 2, Last: 10*i + 11, Time: until, Writer: 1}},
 			store.Segment{Name: segment.Name{First: 10*i + 7, Last: 10*i + 16, Time: until, Writer: 2}})
 	}
-	p, err := PlanArchive(t.Context(), a, c, When{Revision: 10 * each})
+	p, err := archive.Plan(t.Context(), a, c, archive.When{Revision: 10 * each})
 	if err != nil || len(p.Chain.Segments) < each {
 		t.Fatalf("plan %+v, %v", p, err)
 	}

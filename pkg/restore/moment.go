@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -21,8 +22,6 @@ import (
 var (
 	// ErrGap means that revisions between the captured ones are missing.
 	ErrGap = hint.New("revisions are missing", hint.DamagedArchive)
-	// ErrFork means that the changes belong to a different history from the base's.
-	ErrFork = hint.New("the changes don't belong to the full backup", hint.DamagedArchive)
 	// ErrNotCaptured means that neither the base nor the changes contain the revision.
 	ErrNotCaptured = hint.New("that state is not in the backup",
 		hint.Plain.Say("choose a time from this list: %s; or restore another snapshot file: %s", hint.SeeBackups, hint.SeeSnapshots))
@@ -239,7 +238,7 @@ func (w *replayer) change(ctx context.Context, c segment.Change) error {
 	return nil
 }
 
-// compare returns ErrFork if a change differs from the base. Revisions that the base has compacted
+// compare returns archive.ErrFork if a change differs from the base. Revisions that the base has compacted
 // can't be compared.
 func (w *replayer) compare(ctx context.Context, c segment.Change) error {
 	if int64(c.Revision) <= w.floor {
@@ -252,7 +251,7 @@ func (w *replayer) compare(ctx context.Context, c segment.Change) error {
 		return nil
 	})
 	if err == nil && (!same || n != len(c.Events)) {
-		err = fmt.Errorf("%w: they differ at revision %d", ErrFork, c.Revision)
+		err = fmt.Errorf("%w: they differ at revision %d", archive.ErrFork, c.Revision)
 	}
 	return err
 }

@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -281,7 +282,7 @@ func TestMomentRefuses(t *testing.T) {
 		{"progress tells of more", 0, func() (segment.Record, error) {
 			return segment.Progress{Revision: segment.Revision(last + 1), Time: time.Now()}, nil
 		}, ErrGap},
-		{"another history", 0, list(other), ErrFork},
+		{"another history", 0, list(other), archive.ErrFork},
 		{"before the base's floor", 9, none, ErrNotCaptured},
 		{"after the last change", last + 1000, whole.changes(t), ErrNotCaptured},
 		{"changes that break off", 0, func() (segment.Record, error) { return nil, segment.ErrDamaged }, segment.ErrDamaged},

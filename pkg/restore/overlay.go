@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -20,7 +21,7 @@ func Replay(ctx context.Context, over *snapshot.Overlay, revision int64, changes
 
 // Fetch is [FetchBase] and [Advance] for a result that need not exist as a snapshot: file gets only the base, and the
 // changes are laid over it. The caller closes the Overlay of the result's File. onChanges is called before they are read.
-func (p *ArchivePlan) Fetch(ctx context.Context, a *store.Archive, file *os.File, onChanges func()) (*Advanced, error) {
+func Fetch(ctx context.Context, a *store.Archive, p *archive.ReadPlan, file *os.File, onChanges func()) (*Advanced, error) {
 	b, dir := p.Chain.Base, filepath.Dir(file.Name())
 	voters := len(b.Info.Identity.Members)
 	if len(p.Chain.Segments) == 0 && p.Revision == b.Info.Last {
@@ -33,7 +34,7 @@ func (p *ArchivePlan) Fetch(ctx context.Context, a *store.Archive, file *os.File
 	result, over := &Advanced{}, snapshot.NewOverlay(file, b.Info.Size, dir)
 	err := fetchBase(ctx, a, p.Timeline.ID, b, file, func(ctx context.Context) (err error) {
 		onChanges()
-		reading := ReadChain(ctx, a, p.Timeline.ID, p.Chain)
+		reading := archive.ReadChain(ctx, a, p.Timeline.ID, p.Chain)
 		result.Moment, err = Replay(ctx, over, int64(p.Revision), reading.Next)
 		if err := errors.Join(err, reading.Close()); err != nil {
 			return err

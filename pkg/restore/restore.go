@@ -6,7 +6,7 @@
 // them into place: each appears complete or not at all, and existing data is never overwritten.
 // NextSteps returns the commands that then switch a kubeadm cluster to the new data.
 //
-// PlanArchive finds what to read from an archive for a revision or a time, Advance makes the
+// Package archive finds what to read for a revision or a time, Advance makes the
 // snapshot from it, and Prove compares that with hashes of the source. SalvageWithLog makes a snapshot
 // from the data directory of a member that no longer runs.
 package restore
@@ -32,7 +32,4 @@ var (
 	// ErrNoScratchSpace is ErrNoSpace for the temporary files of a read from an archive.
 	ErrNoScratchSpace = hint.Wrap(fmt.Errorf("%w", ErrNoSpace),
 		hint.Plain.Say("put the temporary files on a disk with more space: %s", rerun.Set("--scratch-dir", rerun.Dir)))
-	// ErrAfterLatest comes with store.ErrNoBase for a time after the archive's newest state.
-	ErrAfterLatest = hint.New("nothing newer is in the archive",
-		hint.Cause.Choose(orRevision("restore the newest state: %s", rerun.Add("--latest").Without("--at"))))
 )

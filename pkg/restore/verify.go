@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/snapshot"
@@ -77,7 +78,7 @@ func Verify(ctx context.Context, a *store.Archive, c *store.Contents, o VerifyOp
 	if o.OnStep == nil {
 		o.OnStep = func(string) {}
 	}
-	v := &verifier{archive: a, contents: c, options: o, versions: newKeyVersions(), overlap: overlap{}}
+	v := &verifier{archive: a, contents: c, options: o, versions: newKeyVersions(), overlap: archive.Overlap{}}
 	v.out = &Verification{Timeline: c.Timeline.ID, Opened: !o.Sealed, Deep: o.Deep, Spans: c.Spans(), Bytes: c.Bytes}
 	for _, err := range slices.Concat(c.Damaged, c.Cold) {
 		v.out.fault(string(c.Timeline.ID), err)
@@ -108,7 +109,7 @@ type verifier struct {
 	options  VerifyOptions
 	out      *Verification
 	versions *keyVersions
-	overlap  overlap // changes that later segments have too
+	overlap  archive.Overlap // changes that later segments have too
 	// badBases and badSegments are those with a fault.
 	badBases    []store.Mark
 	badSegments []store.Segment
@@ -134,7 +135,7 @@ func (v *verifier) judge(object string, err error) error {
 func isFault(err error) bool {
 	faults := []error{
 		store.ErrDamaged, store.ErrOrigin, store.ErrNotFound, store.ErrSealed, segment.ErrVersion,
-		snapshot.ErrDamaged, snapshot.ErrNotSnapshot, ErrFork, ErrGap, ErrHash, ErrNotCaptured,
+		snapshot.ErrDamaged, snapshot.ErrNotSnapshot, archive.ErrFork, ErrGap, ErrHash, ErrNotCaptured,
 	}
 	return slices.ContainsFunc(faults, func(fault error) bool { return errors.Is(err, fault) })
 }
@@ -262,14 +263,14 @@ func checkPredecessors(e *segment.Envelope, before []*segment.Envelope) error {
 // sameEnd checks that segments with the same last revision have the same events in it.
 func (v *verifier) sameEnd(e *segment.Envelope, others []*segment.Envelope) {
 	if len(others) > 0 && others[0].Summary.LastChange != e.Summary.LastChange {
-		v.out.fault(e.Name().String(), differ(e.Summary.Last))
+		v.out.fault(e.Name().String(), archive.ForkAt(e.Summary.Last))
 	}
 }
 
 // segment reads a segment and compares the revisions that an earlier one has too. It needs about 80
 // bytes of memory for each revision that later segments have too.
 func (v *verifier) segment(s store.Segment, r *store.SegmentReader, next []store.Segment) error {
-	v.overlap.forget(s.First)
+	v.overlap.Forget(s.First)
 	forked, keys := false, segment.IndexPart{Writer: s.Writer}
 	for {
 		record, err := r.Next()
@@ -288,12 +289,12 @@ func (v *verifier) segment(s store.Segment, r *store.SegmentReader, next []store
 		}
 		v.out.Changes++
 		keys.Add(change)
-		if err := v.overlap.compare(change); err != nil && !forked {
+		if err := v.overlap.Compare(change); err != nil && !forked {
 			forked = true // the first difference is enough
 			v.out.fault(s.String(), err)
 		}
 		if len(next) > 0 && change.Revision >= next[0].First {
-			v.overlap.keep(change)
+			v.overlap.Keep(change)
 		}
 		if err := v.versions.check(change); err != nil {
 			return err
@@ -369,8 +370,8 @@ func (v *verifier) run(ctx context.Context, span store.Span) error {
 		return err
 	}
 	defer durable.CloseTemp(file) //nolint:errcheck // a scratch file
-	plan := &ArchivePlan{Timeline: v.contents.Timeline, Revision: span.Last, Chain: chain}
-	result, err := plan.Fetch(ctx, v.archive, file, func() {})
+	plan := &archive.ReadPlan{Timeline: v.contents.Timeline, Revision: span.Last, Chain: chain}
+	result, err := Fetch(ctx, v.archive, plan, file, func() {})
 	if err != nil {
 		return err
 	}

@@ -11,9 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
-
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -23,7 +20,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/undotest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
 )
 
 // roundTrip passes only on the clock of package synctest, so the time of a call shows its round trips in a row exactly.

@@ -276,9 +276,9 @@ func compareHash(t *testing.T, file *os.File, hash segment.Hash) error {
 }
 
 // makeMoment makes a moment's snapshot, as restore does.
-func makeMoment(t *testing.T, archive *store.Archive, c *store.Contents, revision int64) (*os.File, *restore.Advanced, error) {
+func makeMoment(t *testing.T, a *store.Archive, c *store.Contents, revision int64) (*os.File, *restore.Advanced, error) {
 	t.Helper()
-	plan, err := restore.PlanArchive(t.Context(), archive, c, restore.When{Revision: segment.Revision(revision)})
+	plan, err := archive.Plan(t.Context(), a, c, archive.When{Revision: segment.Revision(revision)})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -287,11 +287,11 @@ func makeMoment(t *testing.T, archive *store.Archive, c *store.Contents, revisio
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { file.Close() })
-	base, err := restore.FetchBase(t.Context(), archive, c.Timeline.ID, plan.Chain.Base, file)
+	base, err := restore.FetchBase(t.Context(), a, c.Timeline.ID, plan.Chain.Base, file)
 	if err != nil {
 		return nil, nil, err
 	}
-	reading := restore.ReadChain(t.Context(), archive, c.Timeline.ID, plan.Chain)
+	reading := archive.ReadChain(t.Context(), a, c.Timeline.ID, plan.Chain)
 	defer reading.Close()
 	advanced, err := restore.Advance(t.Context(), base, revision, reading.Next, 1)
 	return file, advanced, err

@@ -201,8 +201,8 @@ func TestForkWithinASegment(t *testing.T) {
 		{name: "the last length, at the other's end", last: s.Last, at: s.Last, flip: grow, sealed: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			archive, list := a.timelines()
-			e, body := a.rewrite(t, archive, list[0].Timeline.ID, s, func(record segment.Record) segment.Record {
+			stored, list := a.timelines()
+			e, body := a.rewrite(t, stored, list[0].Timeline.ID, s, func(record segment.Record) segment.Record {
 				change, ok := record.(segment.Change)
 				if !ok || change.Revision == s.First || change.Revision > test.last {
 					return nil
@@ -221,10 +221,10 @@ func TestForkWithinASegment(t *testing.T) {
 					t.Errorf("verify (as stored: %t) finds %+v", sealed, faults)
 				}
 			}
-			archive, list = a.timelines()
+			stored, list = a.timelines()
 			for _, revision := range []segment.Revision{s.First, s.Last, s.Last + 1} {
-				err := restoreOne(t, archive, list[0], int64(revision), w[int64(revision)])
-				if fork := !test.restorable && revision > s.First; errors.Is(err, restore.ErrFork) != fork || err != nil && !fork {
+				err := restoreOne(t, stored, list[0], int64(revision), w[int64(revision)])
+				if fork := !test.restorable && revision > s.First; errors.Is(err, archive.ErrFork) != fork || err != nil && !fork {
 					t.Errorf("revision %d: %v", revision, err)
 				}
 			}

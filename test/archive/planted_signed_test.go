@@ -10,9 +10,9 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -53,7 +53,7 @@ func TestPlantedBesideASignedBase(t *testing.T) {
 		t.Error("a copy without .age hides the base")
 	}
 	c = c.Without([]store.Mark{c.Bases[0].Mark}, nil)
-	if plan, err := restore.PlanArchive(t.Context(), trusting, c, restore.When{Time: time.Now().Add(-time.Minute)}); err == nil {
+	if plan, err := archive.Plan(t.Context(), trusting, c, archive.When{Time: time.Now().Add(-time.Minute)}); err == nil {
 		t.Errorf("a planted name dates revision %d a minute before it existed", plan.Revision)
 	}
 }

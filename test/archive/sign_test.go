@@ -10,6 +10,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -63,7 +64,7 @@ func TestSigned(t *testing.T) {
 		}
 	}
 	for at, want := range map[time.Time]error{during: nil, between: store.ErrOrigin, after: store.ErrOrigin} {
-		if plan, err := restore.PlanArchive(t.Context(), trusting, c, restore.When{Time: at}); !errors.Is(err, want) {
+		if plan, err := archive.Plan(t.Context(), trusting, c, archive.When{Time: at}); !errors.Is(err, want) {
 			t.Errorf("%s: %+v, %v, want %v", at, plan, err, want)
 		}
 	}
@@ -82,9 +83,9 @@ func TestStrangerBesideTheChain(t *testing.T) {
 		t.Fatal(err)
 	}
 	a, s, w := longSegment(t, key)
-	archive, list := a.timelines()
+	stored, list := a.timelines()
 	last := s.Last - 1
-	e, body := a.rewrite(t, archive, list[0].Timeline.ID, s, func(record segment.Record) segment.Record {
+	e, body := a.rewrite(t, stored, list[0].Timeline.ID, s, func(record segment.Record) segment.Record {
 		change, ok := record.(segment.Change)
 		switch {
 		case !ok || change.Revision == s.First || change.Revision > last:
@@ -97,9 +98,9 @@ func TestStrangerBesideTheChain(t *testing.T) {
 	e.Writer, e.Before = e.Writer+1, segment.Digest{}
 	put(t, filepath.Join(filepath.Dir(a.path(t, s)), e.Name().String()+".age"), e, body)
 
-	archive, list = a.timelines()
-	if err := restoreOne(t, archive, list[0], int64(s.Last), w[int64(s.Last)]); !errors.Is(err, restore.ErrFork) {
-		t.Errorf("who trusts everybody: %v, want %v", err, restore.ErrFork)
+	stored, list = a.timelines()
+	if err := restoreOne(t, stored, list[0], int64(s.Last), w[int64(s.Last)]); !errors.Is(err, archive.ErrFork) {
+		t.Errorf("who trusts everybody: %v, want %v", err, archive.ErrFork)
 	}
 	trusting := a.open(store.Keys{Identities: []age.Identity{a.identity}, Trusted: []ed25519.PublicKey{public}})
 	c, err := trusting.Contents(t.Context(), list[0].Timeline)

@@ -22,7 +22,7 @@ import (
 	"filippo.io/age"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/binaries"
@@ -239,7 +239,7 @@ func (b *archiveBench) each(ctx context.Context, fn func(segment.Change) error) 
 	if err != nil {
 		return err
 	}
-	reading := restore.ReadSegments(ctx, a, c.Timeline.ID, c.Segments)
+	reading := archive.ReadSegments(ctx, a, c.Timeline.ID, c.Segments)
 	defer reading.Close() //nolint:errcheck // only read
 	for {
 		record, err := reading.Next()

@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -29,7 +29,7 @@ func benchGrowth(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, bucket.Close()) }()
-	archive, err := store.NewArchive(bucket, store.ArchiveID{Name: "growth", Etcd: "main"}, store.Keys{})
+	stored, err := store.NewArchive(bucket, store.ArchiveID{Name: "growth", Etcd: "main"}, store.Keys{})
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func benchGrowth(ctx context.Context) (err error) {
 		c := listing(segments, segments)
 		runtime.GC()
 		began := time.Now()
-		if _, err := restore.PlanArchive(ctx, archive, c, restore.When{Latest: true}); err != nil {
+		if _, err := archive.Plan(ctx, stored, c, archive.When{Latest: true}); err != nil {
 			return err
 		}
 		restores[i], c = append(restores[i], time.Since(began)), listing(segments, 360)

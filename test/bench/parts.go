@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 )
@@ -22,7 +23,7 @@ func (b *archiveBench) parts(ctx context.Context, out string) (err error) {
 	if err != nil {
 		return err
 	}
-	plan, err := restore.PlanArchive(ctx, a, contents, restore.When{Latest: true})
+	plan, err := archive.Plan(ctx, a, contents, archive.When{Latest: true})
 	if err != nil {
 		return err
 	}
@@ -39,7 +40,7 @@ func (b *archiveBench) parts(ctx context.Context, out string) (err error) {
 
 	var state *restore.Advanced
 	err = timed("read and verify the base and the changes", func() (err error) {
-		state, err = plan.Fetch(ctx, a, file, func() {})
+		state, err = restore.Fetch(ctx, a, plan, file, func() {})
 		return err
 	})
 	if err != nil {

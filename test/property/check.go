@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -54,7 +55,7 @@ func (r *run) check() {
 
 // checkOne reports whether a timeline has the revision. If it has, the restored data must be right.
 func (r *run) checkOne(a *store.Archive, c *store.Contents, want truth) bool {
-	plan, err := restore.PlanArchive(r.t.Context(), a, c, restore.When{Revision: segment.Revision(want.revision)})
+	plan, err := archive.Plan(r.t.Context(), a, c, archive.When{Revision: segment.Revision(want.revision)})
 	if errors.Is(err, store.ErrNoBase) || errors.Is(err, store.ErrGap) {
 		return false
 	}
@@ -68,7 +69,7 @@ func (r *run) checkOne(a *store.Archive, c *store.Contents, want truth) bool {
 	}
 	defer os.Remove(path) //nolint:errcheck // it is in the test's temporary folder
 	defer file.Close()    //nolint:errcheck // it is read by its name as well
-	state, err := plan.Fetch(r.t.Context(), a, file, func() {})
+	state, err := restore.Fetch(r.t.Context(), a, plan, file, func() {})
 	if err != nil {
 		r.t.Errorf("revision %d from base %d with %d segments: %v", want.revision, plan.Chain.Base.Info.Last, len(plan.Chain.Segments), err)
 		return true

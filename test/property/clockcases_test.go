@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
@@ -62,31 +62,31 @@ func TestStateOfATime(t *testing.T) {
 			s.minutes(12, 0)
 			s.minutes(12, time.Hour)
 			s.minutes(76, 0)
-		}, 0, restore.ErrClocks},
+		}, 0, archive.ErrClocks},
 		{"a clock that is two hours behind from 13:00 on", func(s *simulated) {
 			s.minutes(60, 0)
 			s.minutes(100, -2*time.Hour)
-		}, 0, restore.ErrClocks},
+		}, 0, archive.ErrClocks},
 		{"a clock that was two hours behind from 12:20 to 12:40", func(s *simulated) {
 			s.minutes(20, 0)
 			s.minutes(20, -2*time.Hour)
 			s.minutes(60, 0)
-		}, 0, restore.ErrClocks},
+		}, 0, archive.ErrClocks},
 		{"a clock that is still behind", func(s *simulated) {
 			s.minutes(20, 0)
 			s.minutes(20, -time.Hour)
-		}, 0, restore.ErrClocks},
+		}, 0, archive.ErrClocks},
 		{"a clock that was behind from the first base on", func(s *simulated) {
 			s.made = append(s.made, s.now)
 			s.base(s.writers[0])
 			s.minutes(45, -time.Hour)
 			s.minutes(20, 0)
-		}, 0, restore.ErrClocks},
+		}, 0, archive.ErrClocks},
 		{"a clock that was behind until the end of a segment", func(s *simulated) {
 			s.minutes(20, 0)
 			s.minutes(24, -2*time.Hour)
 			s.minutes(60, 0)
-		}, 0, restore.ErrClocks},
+		}, 0, archive.ErrClocks},
 		{"a clock that was two hours behind from 12:10 to 12:20", func(s *simulated) {
 			s.minutes(10, 0)
 			s.minutes(10, -2*time.Hour)
@@ -104,7 +104,7 @@ func TestStateOfATime(t *testing.T) {
 			s.flush(s.writers[0])
 			s.writers[0].offset = 0
 			s.base(s.writers[0])
-			plan, err := restore.PlanArchive(t.Context(), s.archive, s.contents(), restore.When{Time: asked, Now: s.now})
+			plan, err := archive.Plan(t.Context(), s.archive, s.contents(), archive.When{Time: asked, Now: s.now})
 			if !errors.Is(err, test.err) || err == nil && plan.Revision != test.want {
 				t.Errorf("plan %+v, %v, want revision %d, %v", plan, err, test.want, test.err)
 			}
@@ -129,7 +129,7 @@ func TestDamageAfterTheMoment(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	plan, err := restore.PlanArchive(t.Context(), s.archive, s.contents(), restore.When{Time: asked, Now: s.now})
+	plan, err := archive.Plan(t.Context(), s.archive, s.contents(), archive.When{Time: asked, Now: s.now})
 	if err != nil || plan.Revision != 5 {
 		t.Errorf("%+v, %v, want revision 5", plan, err)
 	}
@@ -149,7 +149,7 @@ func TestDamageBesideTheMoment(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(folder, planted.String()), make([]byte, 400), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	plan, err := restore.PlanArchive(t.Context(), s.archive, s.contents(), restore.When{Time: asked, Now: s.now})
+	plan, err := archive.Plan(t.Context(), s.archive, s.contents(), archive.When{Time: asked, Now: s.now})
 	if err != nil || plan.Revision != 41 {
 		t.Errorf("%+v, %v, want revision 41", plan, err)
 	}
@@ -160,7 +160,7 @@ func TestDamageBesideTheMoment(t *testing.T) {
 			}
 		}
 	}
-	if plan, err := restore.PlanArchive(t.Context(), s.archive, s.contents(), restore.When{Time: asked, Now: s.now}); !errors.Is(err, store.ErrDamaged) {
+	if plan, err := archive.Plan(t.Context(), s.archive, s.contents(), archive.When{Time: asked, Now: s.now}); !errors.Is(err, store.ErrDamaged) {
 		t.Errorf("with no other segment: %+v, %v, want %v", plan, err, store.ErrDamaged)
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -87,7 +88,7 @@ func (w *witness) labels(t *testing.T, c *store.Contents, now time.Time) map[seg
 // may be later. It returns the revision, or why there is none.
 func (w *witness) ask(t *testing.T, c *store.Contents, labels map[segment.Revision][]time.Time, at, now time.Time) (segment.Revision, error) {
 	t.Helper()
-	plan, err := restore.PlanArchive(t.Context(), w.archive, c, restore.When{Time: at, Now: now})
+	plan, err := archive.Plan(t.Context(), w.archive, c, archive.When{Time: at, Now: now})
 	if err != nil {
 		return 0, err
 	}
@@ -323,7 +324,7 @@ func TestClocksOnlyLabel(t *testing.T) {
 				if last, _ := c.Latest(); int(last) != len(s.made) {
 					t.Errorf("the newest is revision %d of %d", last, len(s.made))
 				}
-				var clocks *restore.ClocksError
+				var clocks *archive.ClocksError
 				for range 60 {
 					at := s.made[0].Add(time.Duration(s.random.Int64N(int64(s.made[len(s.made)-1].Sub(s.made[0])))))
 					truth := s.truth(at)
@@ -438,7 +439,7 @@ func driveWriter(t *testing.T, random *rand.Rand) {
 	}
 	for range 100 {
 		at := w.made[0].Add(time.Duration(random.Int64N(int64(now.Sub(w.made[0])))))
-		if _, err := w.ask(t, c, labels, at, now); err != nil && !errors.Is(err, restore.ErrClocks) && !errors.Is(err, store.ErrNoBase) && !errors.Is(err, store.ErrGap) {
+		if _, err := w.ask(t, c, labels, at, now); err != nil && !errors.Is(err, archive.ErrClocks) && !errors.Is(err, store.ErrNoBase) && !errors.Is(err, store.ErrGap) {
 			t.Error(err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/durable"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -61,7 +62,7 @@ func prove(ctx context.Context, o proofOptions) agent.Proof {
 func isDamage(err error) bool {
 	return slices.ContainsFunc([]error{
 		errDiffers, store.ErrDamaged, store.ErrNotFound, store.ErrSealed, store.ErrOrigin, store.ErrGap, store.ErrNoBase,
-		segment.ErrDamaged, segment.ErrVersion, restore.ErrFork, restore.ErrGap, snapshot.ErrDamaged, snapshot.ErrNotSnapshot,
+		segment.ErrDamaged, segment.ErrVersion, archive.ErrFork, restore.ErrGap, snapshot.ErrDamaged, snapshot.ErrNotSnapshot,
 	}, func(damage error) bool { return errors.Is(err, damage) })
 }
 
@@ -158,7 +159,7 @@ func fetch(ctx context.Context, o proofOptions, b store.Base) (_ *durable.Scratc
 // replay lays the changes up to a revision over the base. Unlike a restore, it reads the last segment to its end, because
 // only then is all of it checked.
 func replay(ctx context.Context, o proofOptions, chain store.Chain, over *snapshot.Overlay, revision int64) error {
-	reading := restore.ReadChain(ctx, o.Archive, o.Timeline, chain)
+	reading := archive.ReadChain(ctx, o.Archive, o.Timeline, chain)
 	defer reading.Close() //nolint:errcheck // only read
 	_, err := restore.Replay(ctx, over, revision, func() (segment.Record, error) {
 		record, err := reading.Next()

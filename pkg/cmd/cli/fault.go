@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
@@ -95,7 +96,7 @@ func exitCode(err error) int {
 		return ExitError
 	case f.Is(store.ErrLocation):
 		return ExitUsage
-	case f.Is(store.ErrOrigin, store.ErrDamaged, store.ErrGap, segment.ErrDamaged, snapshot.ErrDamaged, restore.ErrHash, restore.ErrFork, restore.ErrGap):
+	case f.Is(store.ErrOrigin, store.ErrDamaged, store.ErrGap, segment.ErrDamaged, snapshot.ErrDamaged, restore.ErrHash, archive.ErrFork, restore.ErrGap):
 		return ExitDamaged
 	case f.Is(recover.ErrRefused, recover.ErrReturned):
 		return ExitGivenUp

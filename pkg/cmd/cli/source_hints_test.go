@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -20,7 +20,7 @@ func TestSourceErrorsHaveHints(t *testing.T) {
 	}{
 		{&source.MomentError{Text: "noon"}, ExitUsage, "kubectl etcd x --at TIME\n      TIME is " + source.Forms()},
 		{&source.UnclearTimeError{Text: "2m", Time: noon}, ExitError, "write the date and time instead of 2m"},
-		{&source.ClocksError{Err: restore.ErrClocks, Archive: source.Archive{Location: "a"}, First: 3, Last: 17}, ExitError, "tail --archive a --since 3 --until 17"},
+		{&source.ClocksError{Err: archive.ErrClocks, Archive: source.Archive{Location: "a"}, First: 3, Last: 17}, ExitError, "tail --archive a --since 3 --until 17"},
 		{&source.AgentFolderError{}, ExitError, "copy or mount that folder"},
 		{source.ErrNoScratch, ExitError, "--scratch-dir DIR"},
 		{source.ErrNoLocation, ExitUsage, "x --archive "},

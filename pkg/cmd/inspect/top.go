@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
@@ -177,7 +178,7 @@ func withHints(err error) error {
 	if _, ok := errors.AsType[*source.OrderError](err); ok {
 		return cli.BadOrder(err)
 	}
-	if errors.Is(err, restore.ErrAfterLatest) || errors.Is(err, restore.ErrClocks) || errors.Is(err, restore.ErrNotCaptured) {
+	if errors.Is(err, archive.ErrAfterLatest) || errors.Is(err, archive.ErrClocks) || errors.Is(err, restore.ErrNotCaptured) {
 		return command.WithHint(err, "choose times or revisions for --since and --until from this list: %s", hint.SeeBackups)
 	}
 	return err

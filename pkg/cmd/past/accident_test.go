@@ -14,9 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
-
 	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -27,7 +24,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/undotest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
 	"github.com/kubectl-etcd/kubectl-etcd/test/unfold"
 )
 

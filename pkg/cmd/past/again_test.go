@@ -7,14 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
 	"github.com/kubectl-etcd/kubectl-etcd/test/unfold"
 )
 

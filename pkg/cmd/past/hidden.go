@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
-
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/rest"
 
@@ -22,6 +20,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 

@@ -4,11 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
-
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 )
 
 func TestUndeleteReadsOneNamespaceIfThatHasTheAnswer(t *testing.T) {

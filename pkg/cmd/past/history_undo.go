@@ -5,11 +5,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 )
 
 // objectChange is a change of an object, with the way back.

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
-
 	"github.com/spf13/cobra"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
@@ -15,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 )
 
 const diffExample = `  # What changed in the last two minutes?

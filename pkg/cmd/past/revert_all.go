@@ -6,8 +6,6 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
-
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -15,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/serve"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 )

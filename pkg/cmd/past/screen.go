@@ -5,9 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 )
 
 // aside shows one of the run's screens on stderr: before a question, or because stdout has a diff or another program's output.

@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
-
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
 // ask shows the plan, and asks for confirmation.

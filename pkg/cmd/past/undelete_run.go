@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 )
 
 func (o *undeleteOptions) run(ctx context.Context, cluster *connect.Cluster, target planner.Target) (err error) {

@@ -7,12 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 

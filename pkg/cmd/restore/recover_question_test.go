@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/clitest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -14,7 +15,7 @@ import (
 // With --yes or --dry-run there is no question, so the plan itself has to say what is lost.
 func TestPlanOnNodeSaysWhatIsLost(t *testing.T) {
 	left := recover.Look{New: 90, Revision: 100}
-	archive := &source.Plan{ArchivePlan: &restore.ArchivePlan{Revision: 80, Newest: 80}}
+	archive := &source.Plan{ReadPlan: &archive.ReadPlan{Revision: 80, Newest: 80}}
 	s, _, _ := clitest.NewSession(nil)
 	show := func(back bool, p recover.Proposal) func(*render.Screen) {
 		o := &recoverOptions{Session: s, Options: recover.Options{Back: back}}

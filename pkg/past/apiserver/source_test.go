@@ -10,9 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	fake "github.com/kubectl-etcd/kubectl-etcd/test/apiserver"
 )
 

@@ -6,10 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
 
 // Input says what a log is read from.

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/serve"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -44,9 +44,9 @@ func beServer(ctx context.Context, location string) error {
 	case strings.HasSuffix(location, ".db"):
 		source, err = past.OpenSnapshot(ctx, location)
 	default:
-		var archive *store.Archive
-		if archive, err = archiveIn(ctx, location); err == nil {
-			source, err = openArchive(ctx, archive, restore.When{Latest: true})
+		var stored *store.Archive
+		if stored, err = archiveIn(ctx, location); err == nil {
+			source, err = openArchive(ctx, stored, archive.When{Latest: true})
 		}
 	}
 	if err != nil {

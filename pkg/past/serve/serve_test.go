@@ -34,6 +34,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
@@ -41,7 +42,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/serve"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry/registrytest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/test/needs"
@@ -84,7 +84,7 @@ func startArchived(t *testing.T) *serve.Server {
 	for _, o := range all[:len(all)/2] {
 		testStore(t, server, o)
 	}
-	archive, err := archiveIn(t.Context(), t.TempDir())
+	stored, err := archiveIn(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +93,7 @@ func startArchived(t *testing.T) *serve.Server {
 	based, captured, ended := make(chan bool, 1), make(chan segment.Revision, 1000), make(chan error, 1)
 	go func() {
 		ended <- backup.Follow(ctx, backup.ArchiveOptions{
-			Archive: archive, Sources: []etcd.Source{{Name: "m0", Client: open(t, server)}}, Every: time.Hour, Flush: 100 * time.Millisecond,
+			Archive: stored, Sources: []etcd.Source{{Name: "m0", Client: open(t, server)}}, Every: time.Hour, Flush: 100 * time.Millisecond,
 			ScratchDir: t.TempDir(), Random: rand.Uint32, OnNotice: func(n backup.Notice) {
 				if n.Base != nil {
 					based <- true
@@ -119,7 +119,7 @@ func startArchived(t *testing.T) *serve.Server {
 	}
 	cancel()
 	<-ended //nolint:errcheck // it was canceled
-	records, err := openArchive(t.Context(), archive, restore.When{Revision: segment.Revision(revision)})
+	records, err := openArchive(t.Context(), stored, archive.When{Revision: segment.Revision(revision)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,20 +128,20 @@ func startArchived(t *testing.T) *serve.Server {
 }
 
 // openArchive reads a moment of the only timeline.
-func openArchive(ctx context.Context, archive *store.Archive, when restore.When) (*past.Records, error) {
-	timelines, err := archive.Timelines(ctx)
+func openArchive(ctx context.Context, stored *store.Archive, when archive.When) (*past.Records, error) {
+	timelines, err := stored.Timelines(ctx)
 	if err != nil {
 		return nil, err
 	}
-	contents, err := archive.Contents(ctx, timelines[0])
+	contents, err := stored.Contents(ctx, timelines[0])
 	if err != nil {
 		return nil, err
 	}
-	plan, err := restore.PlanArchive(ctx, archive, contents, when)
+	plan, err := archive.Plan(ctx, stored, contents, when)
 	if err != nil {
 		return nil, err
 	}
-	return past.OpenArchive(ctx, archive, plan, "")
+	return past.OpenArchive(ctx, stored, plan, "")
 }
 
 // archiveIn is an archive that is not encrypted.

@@ -13,11 +13,11 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// archive is an archive as a source. location.go finds it, lineage.go traces the history through its timelines,
+// archiveReader is an archive as a source. location.go finds it, lineage.go traces the history through its timelines,
 // choose.go chooses one for a moment, and plan.go the base and the segments.
-type archive struct{ Spec }
+type archiveReader struct{ Spec }
 
-func (a archive) open(ctx context.Context, m Moment) (_ *State, err error) {
+func (a archiveReader) open(ctx context.Context, m Moment) (_ *State, err error) {
 	scratch, err := ScratchDir(a.Scratch)
 	if err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (a archive) open(ctx context.Context, m Moment) (_ *State, err error) {
 	defer p.Close() //nolint:errcheck // only read
 	var records *past.Records
 	err = p.WithBase(ctx, func() (err error) {
-		records, err = past.OpenArchive(ctx, p.Archive, p.ArchivePlan, scratch)
+		records, err = past.OpenArchive(ctx, p.Archive, p.ReadPlan, scratch)
 		return err
 	})
 	if err != nil {
@@ -47,7 +47,7 @@ func (a archive) open(ctx context.Context, m Moment) (_ *State, err error) {
 
 // openDeleted opens the state before the deletion of a key. If a timeline has no trace of the object, the one before it
 // has its deletion, or had the object until it ended. Without the changes of that time, it opens the last backup that has it.
-func (a archive) openDeleted(ctx context.Context, key, scratch string) (*State, error) {
+func (a archiveReader) openDeleted(ctx context.Context, key, scratch string) (*State, error) {
 	t, err := a.openTimeline(ctx, Moment{})
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func (l *lineage) deletedIn(ctx context.Context, c *store.Contents, key string, 
 	return older, err == nil, err
 }
 
-func (a archive) snapshot(ctx context.Context, m Moment, dir string, r *Restorable) (err error) {
+func (a archiveReader) snapshot(ctx context.Context, m Moment, dir string, r *Restorable) (err error) {
 	r.Plan, err = PlanArchive(ctx, a.Spec, m)
 	if err != nil {
 		return err

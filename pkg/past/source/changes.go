@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -17,7 +17,7 @@ import (
 // Where the history goes on in another timeline, there is a notice.
 func Changes(ctx context.Context, s Spec, from, to Moment, each func(segment.Change) error) (err error) {
 	from = s.asStart(from)
-	l, parts, err := archive{s}.openRange(ctx, from, to)
+	l, parts, err := archiveReader{s}.openRange(ctx, from, to)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func Changes(ctx context.Context, s Spec, from, to Moment, each func(segment.Cha
 }
 
 func eachChange(ctx context.Context, a *store.Archive, id store.TimelineID, segments []store.Segment, each func(segment.Change) error) (err error) {
-	reading := restore.ReadSegments(ctx, a, id, segments)
+	reading := archive.ReadSegments(ctx, a, id, segments)
 	defer func() { err = errors.Join(err, reading.Close()) }()
 	for {
 		record, err := reading.Next()

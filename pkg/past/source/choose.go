@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
@@ -116,7 +116,7 @@ func (l *lineage) atTime(ctx context.Context, m Moment) (*store.Contents, error)
 	if len(own) > 0 {
 		l.passOver(others)
 		for _, c := range own[:len(own)-1] {
-			if _, err := restore.PlanArchive(ctx, l.Archive, c, m.when()); err == nil {
+			if _, err := archive.Plan(ctx, l.Archive, c, m.when()); err == nil {
 				return c, nil
 			}
 		}

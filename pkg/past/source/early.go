@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -16,9 +16,9 @@ import (
 const baseHistory = 15 * time.Minute
 
 // planIn finds a moment in a timeline. kept is as in [State].
-func (a archive) planIn(ctx context.Context, t *timeline, m Moment) (_ *restore.ArchivePlan, kept time.Time, err error) {
+func (a archiveReader) planIn(ctx context.Context, t *timeline, m Moment) (_ *archive.ReadPlan, kept time.Time, err error) {
 	plan, err := a.planExactly(ctx, t, m)
-	between := errors.Is(err, restore.ErrAfterLatest) && t.contents != t.end()
+	between := errors.Is(err, archive.ErrAfterLatest) && t.contents != t.end()
 	if !errors.Is(err, store.ErrGap) && !between {
 		return plan, kept, err
 	}
@@ -29,14 +29,14 @@ func (a archive) planIn(ctx context.Context, t *timeline, m Moment) (_ *restore.
 	case !m.orKept:
 		return nil, kept, &notKeptError{Err: err, Revision: int64(before.revision), Time: before.time}
 	}
-	plan, err = restore.PlanArchive(ctx, t.Archive, t.contents, restore.When{Revision: before.revision})
+	plan, err = archive.Plan(ctx, t.Archive, t.contents, archive.When{Revision: before.revision})
 	return plan, before.time, err
 }
 
 // planExactly also finds a time in the minutes before a base. No segment may date them, but the base contains them, and its
 // Leases show their times. So a backup that has just begun can go back as far as a snapshot can.
-func (a archive) planExactly(ctx context.Context, t *timeline, m Moment) (*restore.ArchivePlan, error) {
-	plan, err := restore.PlanArchive(ctx, t.Archive, t.contents, m.when())
+func (a archiveReader) planExactly(ctx context.Context, t *timeline, m Moment) (*archive.ReadPlan, error) {
+	plan, err := archive.Plan(ctx, t.Archive, t.contents, m.when())
 	missing := errors.Is(err, store.ErrNoBase) || errors.Is(err, store.ErrGap)
 	if !missing || !m.hasTime() {
 		return plan, err
@@ -52,15 +52,15 @@ func (a archive) planExactly(ctx context.Context, t *timeline, m Moment) (*resto
 	case searchErr != nil:
 		return nil, searchErr
 	}
-	return restore.PlanArchive(ctx, t.Archive, t.contents, restore.When{Revision: revision})
+	return archive.Plan(ctx, t.Archive, t.contents, archive.When{Revision: revision})
 }
 
-func (a archive) revisionInBase(ctx context.Context, t *timeline, base store.Base, at time.Time) (segment.Revision, error) {
+func (a archiveReader) revisionInBase(ctx context.Context, t *timeline, base store.Base, at time.Time) (segment.Revision, error) {
 	scratch, err := ScratchDir(a.Scratch)
 	if err != nil {
 		return 0, err
 	}
-	plan, err := restore.PlanArchive(ctx, t.Archive, t.contents, restore.When{Revision: base.Info.Last})
+	plan, err := archive.Plan(ctx, t.Archive, t.contents, archive.When{Revision: base.Info.Last})
 	if err != nil {
 		return 0, err
 	}

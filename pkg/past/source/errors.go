@@ -56,7 +56,7 @@ func (e *UnclearTimeError) Error() string {
 	return fmt.Sprintf("it is not clear when %s was: a clock of the cluster shows %s, and this machine's %s", e.Text, stamp(e.Cluster), stamp(e.Here))
 }
 
-// ClocksError is a restore.ClocksError with the archive that it is about.
+// ClocksError is a archive.ClocksError with the archive that it is about.
 type ClocksError struct {
 	Err         error
 	Archive     Archive

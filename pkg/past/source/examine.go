@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -75,7 +76,7 @@ func (l *lineage) keyAt(ctx context.Context, c *store.Contents, revision int64, 
 	if err != nil {
 		return nil, err
 	}
-	plan, err := restore.PlanArchive(ctx, l.Archive, c, restore.When{Revision: segment.Revision(revision)})
+	plan, err := archive.Plan(ctx, l.Archive, c, archive.When{Revision: segment.Revision(revision)})
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +105,7 @@ func (l *lineage) unused(ctx context.Context, c *store.Contents) (bool, error) {
 			return false, err
 		}
 	}
-	records, err := l.records(ctx, c, restore.When{Latest: true})
+	records, err := l.records(ctx, c, archive.When{Latest: true})
 	if err != nil {
 		return false, err
 	}
@@ -129,12 +130,12 @@ func byRecovery(key string, deleted bool) bool {
 }
 
 // records opens a state of a timeline. The caller closes it.
-func (l *lineage) records(ctx context.Context, c *store.Contents, when restore.When) (*past.Records, error) {
+func (l *lineage) records(ctx context.Context, c *store.Contents, when archive.When) (*past.Records, error) {
 	scratch, err := ScratchDir(l.spec.Scratch)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := restore.PlanArchive(ctx, l.Archive, c, when)
+	plan, err := archive.Plan(ctx, l.Archive, c, when)
 	if err != nil {
 		return nil, err
 	}
@@ -157,7 +158,7 @@ func (l *lineage) sameState(ctx context.Context, timelines []*store.Contents, re
 }
 
 func (l *lineage) sumAt(ctx context.Context, c *store.Contents, revision int64) (string, error) {
-	records, err := l.records(ctx, c, restore.When{Revision: segment.Revision(revision)})
+	records, err := l.records(ctx, c, archive.When{Revision: segment.Revision(revision)})
 	if err != nil {
 		return "", err
 	}

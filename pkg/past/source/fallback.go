@@ -24,7 +24,7 @@ func (s Spec) withFallback(ctx context.Context, m Moment, try func(reader) (agai
 	if s, err = s.FallBack(ctx, err); err != nil {
 		return err
 	}
-	_, err = try(archive{s})
+	_, err = try(archiveReader{s})
 	return err
 }
 

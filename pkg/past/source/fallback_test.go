@@ -35,7 +35,7 @@ func TestFallbackArchive(t *testing.T) {
 			Etcd: &Etcd{}, Agent: agentWith(pod),
 		}
 		err := spec.withFallback(t.Context(), AtRevision(1), func(r reader) (bool, error) {
-			if a, ok := r.(archive); ok { // it is not opened
+			if a, ok := r.(archiveReader); ok { // it is not opened
 				read = a.Archive
 				return false, nil
 			}

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -64,7 +64,7 @@ func (e *BeginsError) ways(f hint.Failure) (hints []command.Text) {
 func (e *notKeptError) Hint() hint.Hint { return hint.Input.Choose(e.ways) }
 
 func (e *notKeptError) ways(f hint.Failure) []command.Text {
-	if f.InPast() && f.Is(restore.ErrAfterLatest, restore.ErrClocks) {
+	if f.InPast() && f.Is(archive.ErrAfterLatest, archive.ErrClocks) {
 		return nil // theirs is better
 	}
 	at, others := e.Time.UTC().Format(time.RFC3339), command.Textf("or choose a time from this list: %s", hint.SeeBackups)

@@ -52,7 +52,7 @@ type Crossing struct {
 func History(ctx context.Context, s Spec, key string, from, to Moment, keep func(past.Edit) bool) (found Edits, err error) {
 	from = s.asStart(from)
 	err = s.withFallback(ctx, cmp.Or(from, to), func(r reader) (again bool, err error) {
-		if a, ok := r.(archive); ok {
+		if a, ok := r.(archiveReader); ok {
 			found, err = a.history(ctx, key, from, to, keep)
 		} else {
 			found, err = s.history(ctx, r, key, from, to, keep)
@@ -68,7 +68,7 @@ func History(ctx context.Context, s Spec, key string, from, to Moment, keep func
 	}
 	var all Edits
 	if err == nil {
-		all, err = archive{longer}.history(ctx, key, from, to, keep)
+		all, err = archiveReader{longer}.history(ctx, key, from, to, keep)
 	}
 	switch {
 	case err == nil && (all.From <= found.From || len(all.Breaks) > 0):
@@ -141,7 +141,7 @@ func (s Spec) history(ctx context.Context, r reader, key string, from, to Moment
 }
 
 // continueInEtcd adds the changes that have not reached the archive.
-func (a archive) continueInEtcd(ctx context.Context, found *Edits, key string, keep func(past.Edit) bool) error {
+func (a archiveReader) continueInEtcd(ctx context.Context, found *Edits, key string, keep func(past.Edit) bool) error {
 	live := a.Etcd.Source
 	floor, head, err := live.Bounds(ctx)
 	if err != nil || head <= found.To {
@@ -161,7 +161,7 @@ func (a archive) continueInEtcd(ctx context.Context, found *Edits, key string, k
 	return err
 }
 
-func (a archive) history(ctx context.Context, key string, from, to Moment, keep func(past.Edit) bool) (found Edits, err error) {
+func (a archiveReader) history(ctx context.Context, key string, from, to Moment, keep func(past.Edit) bool) (found Edits, err error) {
 	scratch, err := ScratchDir(a.Scratch)
 	if err != nil {
 		return found, err
@@ -215,7 +215,7 @@ func (a archive) history(ctx context.Context, key string, from, to Moment, keep 
 }
 
 // announce says which segments are searched.
-func (a archive) announce(segments []store.Segment) {
+func (a archiveReader) announce(segments []store.Segment) {
 	size := int64(0)
 	for _, s := range segments {
 		size += s.Size

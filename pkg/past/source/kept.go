@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
@@ -67,7 +67,7 @@ func (l *lineage) openKept(ctx context.Context, c *store.Contents, kept keptStat
 	}
 	l.spec.step("reading the backup of %s", stamp(kept.time))
 	var records *past.Records
-	plan, err := restore.PlanArchive(ctx, l.Archive, c, restore.When{Revision: kept.revision})
+	plan, err := archive.Plan(ctx, l.Archive, c, archive.When{Revision: kept.revision})
 	if err == nil {
 		records, err = past.OpenArchive(ctx, l.Archive, plan, scratch)
 	}

@@ -26,13 +26,13 @@ const (
 // lineage is an open archive, with the timelines that make up the cluster's history.
 type lineage struct {
 	*Opened
-	spec  archive
+	spec  archiveReader
 	all   []*store.Contents // of every timeline
 	line  []*store.Contents // the history, oldest first; never empty. With Archive.Timeline, it is only that one
 	aside map[*store.Contents]aside
 }
 
-func (a archive) openLineage(ctx context.Context) (*lineage, error) {
+func (a archiveReader) openLineage(ctx context.Context) (*lineage, error) {
 	opened, err := OpenArchive(ctx, a.Spec)
 	if err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func (a archive) openLineage(ctx context.Context) (*lineage, error) {
 	return l, nil
 }
 
-func (a archive) lineageOf(ctx context.Context, opened *Opened) (_ *lineage, err error) {
+func (a archiveReader) lineageOf(ctx context.Context, opened *Opened) (_ *lineage, err error) {
 	l := &lineage{Opened: opened, spec: a, aside: map[*store.Contents]aside{}}
 	var usable []*store.Contents
 	if l.all, err = a.readAll(ctx, opened); err == nil {

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -104,6 +104,6 @@ func (m Moment) describe() string {
 }
 
 // when returns m for an archive. The zero Moment is its newest state.
-func (m Moment) when() restore.When {
-	return restore.When{Latest: m.latest || m.IsZero(), Revision: segment.Revision(m.revision), Time: m.at, Now: m.now}
+func (m Moment) when() archive.When {
+	return archive.When{Latest: m.latest || m.IsZero(), Revision: segment.Revision(m.revision), Time: m.at, Now: m.now}
 }

@@ -36,7 +36,7 @@ func ReadPeriod(ctx context.Context, s Spec, from, to Moment, read func(*Period)
 	if err != nil {
 		return err
 	}
-	l, parts, err := archive{s}.openRange(ctx, s.asStart(from), to)
+	l, parts, err := archiveReader{s}.openRange(ctx, s.asStart(from), to)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (l *lineage) planPeriod(ctx context.Context, parts []part) (*Period, error)
 	}
 	p := &Period{
 		From: cmp.Or(last.from.revision, r.first-1), To: int64(r.Revision), Location: l.Location(), begins: r.begins,
-		plan: &Plan{ArchivePlan: r.ArchivePlan, Archive: l.Archive, spec: l.spec.Spec, timeline: t},
+		plan: &Plan{ReadPlan: r.ReadPlan, Archive: l.Archive, spec: l.spec.Spec, timeline: t},
 	}
 	if base := r.Chain.Base; p.From < int64(base.Info.Floor) {
 		p.From = min(int64(base.Info.Last), p.To)
@@ -90,7 +90,7 @@ func (l *lineage) planPeriod(ctx context.Context, parts []part) (*Period, error)
 
 // fetchBase copies the plan's base into an encrypted temporary file.
 func (p *Period) fetchBase(ctx context.Context, dir string) (err error) {
-	p.plan.ArchivePlan = p.plan.timeline.reachBack(ctx, p.plan.ArchivePlan, p.begins) // again, if it has replaced a damaged base
+	p.plan.ReadPlan = p.plan.timeline.reachBack(ctx, p.plan.ReadPlan, p.begins) // again, if it has replaced a damaged base
 	base := p.plan.Chain.Base
 	if int64(base.Info.Floor) > p.From {
 		return fmt.Errorf("%w: the changes after revision %d", store.ErrGap, p.From)

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -21,7 +22,7 @@ import (
 
 // Plan says which base and segments of an open archive lead to a moment.
 type Plan struct {
-	*restore.ArchivePlan
+	*archive.ReadPlan
 	Archive *store.Archive
 	Asked   time.Time // zero unless the moment is a time or an age
 	Highest int64     // the highest revision of all timelines
@@ -35,16 +36,16 @@ type Plan struct {
 
 // PlanArchive finds a moment in s.Archive. The caller closes the plan.
 func PlanArchive(ctx context.Context, s Spec, m Moment) (*Plan, error) {
-	t, err := archive{s}.openTimeline(ctx, m)
+	t, err := archiveReader{s}.openTimeline(ctx, m)
 	if err != nil {
 		return nil, err
 	}
 	a := t.spec
 	p := &Plan{Archive: t.Archive, Asked: m.at, spec: s, timeline: t}
 	if err = t.checkNewest(ctx, m); err == nil {
-		p.ArchivePlan, p.kept, err = a.planIn(ctx, t, m)
+		p.ReadPlan, p.kept, err = a.planIn(ctx, t, m)
 	}
-	if clocks, ok := errors.AsType[*restore.ClocksError](err); ok {
+	if clocks, ok := errors.AsType[*archive.ClocksError](err); ok {
 		if len(t.all) > 1 {
 			s.Archive.Timeline = t.contents.Timeline.ID
 		}
@@ -142,12 +143,12 @@ func seal(ctx context.Context, f *snapshot.File) error {
 	return group.Wait()
 }
 
-// fetch is [restore.ArchivePlan.Fetch] that does without a damaged base if it can.
+// fetch is [restore.Fetch] that does without a damaged base if it can.
 func (p *Plan) fetch(ctx context.Context, to *os.File) (*snapshot.File, *Made, error) {
 	var result *restore.Advanced
 	err := p.WithBase(ctx, func() (err error) {
 		p.spec.step("reading the full backup of %s, %s", stamp(p.Chain.Base.Time), etcd.Size(p.Chain.Base.Info.StoredSize))
-		result, err = p.Fetch(ctx, p.Archive, to, func() {
+		result, err = restore.Fetch(ctx, p.Archive, p.ReadPlan, to, func() {
 			if n := len(p.Chain.Segments); n > 0 {
 				p.spec.step("applying the changes since then, from %s", etcd.Count(n, "file"))
 			}
@@ -179,7 +180,7 @@ func (p *Plan) readThrough(ctx context.Context) (err error) {
 	if err := errors.Join(err, base.Close()); err != nil {
 		return err
 	}
-	reading := restore.ReadChain(ctx, p.Archive, p.Timeline.ID, p.Chain)
+	reading := archive.ReadChain(ctx, p.Archive, p.Timeline.ID, p.Chain)
 	defer func() { err = errors.Join(err, reading.Close()) }()
 	for {
 		record, err := reading.Next()
@@ -201,7 +202,7 @@ func (p *Plan) WithBase(ctx context.Context, read func() error) error {
 			return err
 		}
 		t.contents = t.contents.Without([]store.Mark{p.Chain.Base.Mark}, nil)
-		other, planErr := restore.PlanArchive(ctx, p.Archive, t.contents, restore.When{Revision: p.Revision})
+		other, planErr := archive.Plan(ctx, p.Archive, t.contents, archive.When{Revision: p.Revision})
 		if planErr != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
@@ -37,7 +38,7 @@ func (p *Plan) Loss(ctx context.Context) (*restore.LossReport, error) {
 	}
 	later := p.readLater(ctx, dir, readingCost(p.Chain.Base.Info.StoredSize, p.Chain.Segments))
 	defer later.close()
-	return later.loss(ctx, func() (*past.Records, error) { return past.OpenArchive(ctx, p.Archive, p.ArchivePlan, dir) })
+	return later.loss(ctx, func() (*past.Records, error) { return past.OpenArchive(ctx, p.Archive, p.ReadPlan, dir) })
 }
 
 // listChanges is Loss from all segments after the moment.
@@ -59,7 +60,7 @@ func (p *Plan) listChanges(ctx context.Context) (*restore.LossReport, error) {
 
 // planEnd returns how to read the state after all changes, or nil if the changes are quicker to read, or dir has little room.
 // extra is what else a comparison costs.
-func (p *Plan) planEnd(dir string, extra int64) *restore.ArchivePlan {
+func (p *Plan) planEnd(dir string, extra int64) *archive.ReadPlan {
 	if len(p.Rest) <= fewSegments {
 		return nil
 	}
@@ -74,7 +75,7 @@ func (p *Plan) planEnd(dir string, extra int64) *restore.ArchivePlan {
 	if restore.CheckFree("two states", 2*(chain.Base.Info.Size+p.Chain.Base.Info.Size), dir) != nil { // the restore must not lack it
 		return nil
 	}
-	return &restore.ArchivePlan{Timeline: p.Timeline, Revision: last, Chain: chain}
+	return &archive.ReadPlan{Timeline: p.Timeline, Revision: last, Chain: chain}
 }
 
 // readingCost estimates the time for some bytes and segments, in bytes.
@@ -88,7 +89,7 @@ func readingCost(bytes int64, segments []store.Segment) int64 {
 // laterReading reads what came after a plan's moment, while the caller reads the moment.
 type laterReading struct {
 	plan   *Plan
-	end    *restore.ArchivePlan // nil if the changes are listed
+	end    *archive.ReadPlan // nil if the changes are listed
 	cancel context.CancelFunc
 	work   errgroup.Group
 	// One of these is the result of work.

@@ -8,14 +8,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // openRange opens an archive, and returns its timelines between two moments. Whatever reads a range begins here. Then
 // [part.bounds] chooses the bare changes, and [timeline.planRange] a base and the changes after it. The caller closes
 // the lineage.
-func (a archive) openRange(ctx context.Context, from, to Moment) (*lineage, []part, error) {
+func (a archiveReader) openRange(ctx context.Context, from, to Moment) (*lineage, []part, error) {
 	l, err := a.openLineage(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -121,7 +121,7 @@ func endOf(c *store.Contents) Moment {
 // rangePlan leads to the end of a range, from the newest base before its start. If there is none, or a gap follows it, the
 // base is the oldest that leads there.
 type rangePlan struct {
-	*restore.ArchivePlan
+	*archive.ReadPlan
 	// first is the revision of the first change. It is 0 without a start, and for a time before the base.
 	first  int64
 	end    time.Time             // roughly
@@ -130,7 +130,7 @@ type rangePlan struct {
 
 // planRange plans how to read a timeline between two moments. Without a start, the range is at least as long as usual.
 func (t *timeline) planRange(ctx context.Context, from, to Moment, usual time.Duration) (*rangePlan, error) {
-	plan, err := restore.PlanArchive(ctx, t.Archive, t.contents, to.when())
+	plan, err := archive.Plan(ctx, t.Archive, t.contents, to.when())
 	if err = errors.Join(err, t.checkNewest(ctx, to)); err != nil {
 		return nil, err
 	}
@@ -147,8 +147,8 @@ func (t *timeline) planRange(ctx context.Context, from, to Moment, usual time.Du
 		}
 		return int64(b.Info.Last) < from.revision
 	}
-	if r.ArchivePlan = t.reachBack(ctx, plan, r.begins); from.hasTime() && r.begins(r.Chain.Base) {
-		start, err := restore.PlanArchive(ctx, t.Archive, t.contents, from.when())
+	if r.ReadPlan = t.reachBack(ctx, plan, r.begins); from.hasTime() && r.begins(r.Chain.Base) {
+		start, err := archive.Plan(ctx, t.Archive, t.contents, from.when())
 		if err != nil {
 			return nil, err
 		}
@@ -159,10 +159,10 @@ func (t *timeline) planRange(ctx context.Context, from, to Moment, usual time.Du
 
 // reachBack returns the plan for the same revision from the newest base that begins accepts, or else from the oldest one
 // that leads there.
-func (t *timeline) reachBack(ctx context.Context, plan *restore.ArchivePlan, begins func(store.Base) bool) *restore.ArchivePlan {
+func (t *timeline) reachBack(ctx context.Context, plan *archive.ReadPlan, begins func(store.Base) bool) *archive.ReadPlan {
 	for contents := *t.contents; !begins(plan.Chain.Base); { // Without would copy all segments for each base
 		contents.Bases = slices.DeleteFunc(slices.Clone(contents.Bases), func(b store.Base) bool { return b.Mark == plan.Chain.Base.Mark })
-		older, err := restore.PlanArchive(ctx, t.Archive, &contents, restore.When{Revision: plan.Revision})
+		older, err := archive.Plan(ctx, t.Archive, &contents, archive.When{Revision: plan.Revision})
 		if err != nil || older.Chain.Base.Info.Last > plan.Chain.Base.Info.Last {
 			break
 		}

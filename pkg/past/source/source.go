@@ -96,7 +96,7 @@ func (s Spec) backup() anyBackup {
 	case s.DataDir != "":
 		return dataDir{s, s.DataDir}
 	case s.Path == "":
-		return archive{s}
+		return archiveReader{s}
 	}
 	f := s.file()
 	if info, err := os.Stat(f.path); err == nil && info.IsDir() {

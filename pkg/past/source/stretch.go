@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/restore"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -57,7 +57,7 @@ func (s Spec) openStretch(ctx context.Context, r reader, from, to Moment) (stret
 			return nil, err
 		}
 	}
-	if a, ok := r.(archive); ok {
+	if a, ok := r.(archiveReader); ok {
 		stretch, err = a.openStretch(ctx, from, to)
 	} else {
 		stretch = &Stretch{Running: live}
@@ -141,7 +141,7 @@ func (s Spec) findEnds(ctx context.Context, stretch *Stretch, from, to Moment) e
 }
 
 // openStretch opens the timelines between two moments as one source, as far as their revisions don't repeat.
-func (a archive) openStretch(ctx context.Context, from, to Moment) (stretch *Stretch, err error) {
+func (a archiveReader) openStretch(ctx context.Context, from, to Moment) (stretch *Stretch, err error) {
 	l, parts, err := a.openRange(ctx, from, to)
 	if err != nil {
 		return nil, err
@@ -193,7 +193,7 @@ func (l *lineage) openParts(ctx context.Context, parts []part, to Moment) (stret
 
 // joinable returns the parts whose revisions follow one another: from the start if the user has named one, and otherwise
 // up to the end.
-func (a archive) joinable(parts []part) []part {
+func (a archiveReader) joinable(parts []part) []part {
 	for i := 1; i < len(parts); i++ {
 		b := parts[i].entry
 		switch {
@@ -242,15 +242,15 @@ func (t *timeline) openStretch(ctx context.Context, from, to Moment) (*Stretch, 
 	if err != nil {
 		return nil, err
 	}
-	stretch, plan := &Stretch{First: r.first}, r.ArchivePlan
+	stretch, plan := &Stretch{First: r.first}, r.ReadPlan
 	if !to.IsZero() {
 		stretch.Last = int64(plan.Revision)
 	}
-	further := restore.When{Latest: true} // what began before the end goes on after it
+	further := archive.When{Latest: true} // what began before the end goes on after it
 	if latest.Sub(r.end) > 2*lookBack {
-		further = restore.When{Time: r.end.Add(2 * lookBack), Now: time.Now()}
+		further = archive.When{Time: r.end.Add(2 * lookBack), Now: time.Now()}
 	}
-	if longer, err := restore.PlanArchive(ctx, t.Archive, t.contents, further); err == nil && longer.Revision > plan.Revision {
+	if longer, err := archive.Plan(ctx, t.Archive, t.contents, further); err == nil && longer.Revision > plan.Revision {
 		if longer = t.reachBack(ctx, longer, r.begins); longer.Chain.Base.Info.Last <= plan.Chain.Base.Info.Last { // no gap is in between
 			plan = longer
 		}

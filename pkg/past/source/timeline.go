@@ -41,7 +41,7 @@ type timeline struct {
 }
 
 // openTimeline opens the timeline that a moment means.
-func (a archive) openTimeline(ctx context.Context, m Moment) (*timeline, error) {
+func (a archiveReader) openTimeline(ctx context.Context, m Moment) (*timeline, error) {
 	l, err := a.openLineage(ctx)
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func (l *lineage) genuine(ctx context.Context, listed *store.Contents) (*store.C
 }
 
 // readAll returns the contents of all timelines.
-func (a archive) readAll(ctx context.Context, o *Opened) (all []*store.Contents, err error) {
+func (a archiveReader) readAll(ctx context.Context, o *Opened) (all []*store.Contents, err error) {
 	timelines, damage, err := o.List(ctx, "")
 	switch {
 	case err != nil:

@@ -68,7 +68,7 @@ func verifyOnce(ctx context.Context, a *store.Archive, c *store.Contents, o rest
 // Newest reads the newest state of the history in an archive that was opened with s. Its temporary files go into dir.
 // The caller closes the result.
 func (o *Opened) Newest(ctx context.Context, s Spec, dir string) (*past.Records, error) {
-	l, err := archive{s}.lineageOf(ctx, o)
+	l, err := archiveReader{s}.lineageOf(ctx, o)
 	if err != nil {
 		return nil, err
 	}

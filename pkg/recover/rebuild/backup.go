@@ -71,7 +71,7 @@ func fitArchive(ctx context.Context, from *source.Plan, scratch string, candidat
 	}
 	var data *past.Records
 	err = from.WithBase(ctx, func() (err error) {
-		data, err = past.OpenArchive(ctx, from.Archive, from.ArchivePlan, scratch)
+		data, err = past.OpenArchive(ctx, from.Archive, from.ReadPlan, scratch)
 		return err
 	})
 	if err != nil {
@@ -90,7 +90,7 @@ func systemOfArchive(ctx context.Context, from *source.Plan, scratch string) dis
 	if err != nil {
 		return distro.System{}
 	}
-	data, err := past.OpenArchive(ctx, from.Archive, from.ArchivePlan, scratch)
+	data, err := past.OpenArchive(ctx, from.Archive, from.ReadPlan, scratch)
 	if err != nil {
 		return distro.System{}
 	}

@@ -7,12 +7,11 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 

@@ -15,13 +15,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/test/unfold"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/chart"
+	"github.com/kubectl-etcd/kubectl-etcd/test/unfold"
 )
 
 // This file has the drills of undo. A real kubectl or Helm does something, a bystander changes other things, and the operator

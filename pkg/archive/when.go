@@ -1,4 +1,4 @@
-package restore
+package archive
 
 import (
 	"context"
@@ -9,14 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
-
-// ErrClocks means that the revision at a time is unclear, because the clocks of the writers
-// contradict each other.
-var ErrClocks = hint.New("the clocks of the backup contradict each other", clocksHint)
 
 // ClocksError is ErrClocks with the range of revisions that the answer is in.
 type ClocksError struct {
