@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -16,7 +15,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
@@ -85,24 +83,6 @@ func (e *Env) warnOfFailures() {
 	failures := slices.DeleteFunc(e.APIServer.Unread(), isLasting)
 	if len(failures) > 0 {
 		e.User.Warn(warning.Shortfall("%s; run this again when the API server answers", failures[0].Error()))
-	}
-}
-
-// revealer returns what reads the encrypted values of the running etcd through its API server, or nil if there is none to ask.
-func (u *undeleter) revealer(ctx context.Context, running bool) func(context.Context, registry.Object, past.KeyValue, int64) past.KeyValue {
-	api, err := u.Clients.API()
-	if err != nil || !running || u.APIServer != nil {
-		return nil
-	}
-	isOurs := sync.OnceValue(func() bool { return u.askOwner(ctx, api, u.Etcd, u.Target) == nil })
-	return func(ctx context.Context, o registry.Object, kv past.KeyValue, revision int64) past.KeyValue {
-		if !isOurs() {
-			return kv
-		}
-		if plain := api.ReadEarlier(ctx, o, revision); plain != nil {
-			kv.Value, kv.Encrypted = plain, kv.Value
-		}
-		return kv
 	}
 }
 

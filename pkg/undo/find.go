@@ -99,7 +99,7 @@ func (u *undeleter) readLog(ctx context.Context, stretch *source.Stretch) (err e
 	u.running, u.then, u.revision = stretch.Running, stretch.Source, 0
 	in := history.Input{Then: stretch.Source, Now: u.Etcd, Running: stretch.Running, Prefix: stretch.Prefix, Namespace: u.home()}
 	if u.Undoes {
-		in.Writes, in.Reveal = true, u.revealer(ctx, stretch.Running)
+		in.Writes, in.Reveal = true, u.revealer(ctx, u.Target, stretch.Source)
 	}
 	if u.readsAPIServer() {
 		in.Recent = u.APIServer.Compacted()

@@ -71,21 +71,23 @@ func (u *undeleter) findChanged(ctx context.Context, state *source.State, plan *
 	}
 	then, thenErr := past.GetAll(ctx, state.Source, earlier)
 	now, nowErr := past.GetAll(ctx, u.Etcd, later)
-	if err := errors.Join(thenErr, nowErr); err != nil {
+	_, head, headErr := u.Etcd.Bounds(ctx)
+	if err := errors.Join(thenErr, nowErr, headErr); err != nil {
 		return nil, err
 	}
-	_, running := state.Source.(writer.Etcd)
-	reveal, newer := u.revealer(ctx, running), planner.Note{Text: "created since then, and left as it is; undo deletes what an action has created"}
+	reveal, newer := u.revealer(ctx, u.Target, state.Source), planner.Note{Text: "created since then, and left as it is; undo deletes what an action has created"}
+	revealNow := u.revealer(ctx, u.Target, u.Etcd)
 	for i, d := range differences {
+		if now[i] != nil && u.filter.Labels != nil {
+			*now[i] = revealNow(ctx, d.Object, *now[i], head)
+		}
 		if then[i] == nil {
 			if now[i] != nil && u.filter.HasChange(d.Object, *now[i], now[i]) {
 				newer.Objects = append(newer.Objects, planner.Object{Object: d.Object})
 			}
 			continue
 		}
-		if reveal != nil && registry.EncryptionKey(then[i].Value) != "" {
-			*then[i] = reveal(ctx, d.Object, *then[i], state.Revision)
-		}
+		*then[i] = reveal(ctx, d.Object, *then[i], state.Revision)
 		if u.filter.HasChange(d.Object, *then[i], now[i]) {
 			steps = append(steps, change.StepTo(d.Object, *then[i], state.Revision))
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/change"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
@@ -167,7 +169,7 @@ func (r *reversion) readFrom(ctx context.Context, earlier *source.State) error {
 	if kv == nil {
 		return fmt.Errorf("%s did not exist at %s: choose a later time with --at", r.name(), r.moment())
 	}
-	r.then, err = registry.Decode(kv.Value)
+	r.then, err = registry.Decode(r.revealer(ctx, r.Target, earlier.Source)(ctx, r.Target.Object, *kv, r.revision).Value)
 	if err != nil {
 		return fmt.Errorf("%s at %s: %w", r.name(), r.moment(), err)
 	}
@@ -181,6 +183,10 @@ func (r *reversion) readFrom(ctx context.Context, earlier *source.State) error {
 	r.now, r.client, err = api.ReadNow(ctx, r.then)
 	if errors.Is(err, writer.ErrGone) {
 		return command.WithHint(fmt.Errorf("%s: %w", r.name(), err), "bring it back: %s", r.withSource("undelete", objectArgs(r.Target.Object)...))
+	}
+	if err != nil && api.ServesOnlyOtherVersions(r.then.GroupVersionKind()) {
+		return command.WithHint(fmt.Errorf("%s: %s", r.name(), reason.Of(reason.Unserved, r.then.GetAPIVersion())),
+			setByHand, r.withSource("at", strconv.FormatInt(r.revision, 10)))
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.name(), err)

@@ -84,11 +84,3 @@ func TestRevertAdvisesToDeleteOnlyWhatCanComeBack(t *testing.T) {
 		}
 	}
 }
-
-func TestRevertOfOneObjectNeedsConsentToDestroyData(t *testing.T) {
-	plan := &RevertPlan{Writes: true, Risk: "its claims", reversion: &reversion{}}
-	result, err := Revert(t.Context(), plan)
-	if err == nil || result.Changed || !strings.Contains(err.Error(), "may destroy its claims") {
-		t.Errorf("changed: %t, %v", result.Changed, err)
-	}
-}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -42,7 +43,7 @@ func (u *undeleter) addSteps(ctx context.Context, plan *planner.Plan) error {
 	}
 	if u.readsAPIServer() {
 		change.HoldUnread(steps, u.isUnread)
-		change.HoldReplacements(steps, u.APIServer.Forgotten(u.deletions.From))
+		change.HoldReplacements(steps, slices.Concat(u.APIServer.Forgotten(u.deletions.From), u.APIServer.Gaps(u.deletions.From)))
 	}
 	u.noteActions(plan)
 	return u.planSteps(ctx, plan, steps)
@@ -200,6 +201,8 @@ func followsOthers(s change.Step) int {
 	return 0
 }
 
+const setByHand = "start a shell in which kubectl shows the earlier values, and set them by hand: %s"
+
 // stepHint says what to do about an object that a step has left. It is zero if another object's hint covers that.
 func (u *undeleter) stepHint(s change.Step) command.Text {
 	o := s.Object.Object
@@ -227,6 +230,8 @@ func (u *undeleter) stepHint(s change.Step) command.Text {
 		return command.Textf("see what it waits for: %s", kubectl("describe", o))
 	case code == reason.ChangedAgain, code == reason.CreatedAgain:
 		return command.Textf("see which client writes it, and pause that first: %s", u.withEtcd("history", objectArgs(o)...))
+	case code == reason.Unserved && s.Verb != change.Delete:
+		return command.Textf(setByHand, u.withSource("at", strconv.FormatInt(s.Revision, 10)))
 	case s.Verb == change.Delete:
 		return command.Textf("to delete it all the same: %s", kubectl("delete", o))
 	case code == reason.Unchangeable, code == reason.Undecodable:

@@ -25,9 +25,12 @@ type Input struct {
 	Recent int64
 	// Writes adds creations and changes to the log, and groups all writes into actions.
 	Writes bool
-	// Reveal returns an encrypted value, which its key had at a revision, in plain form. If it can't, it returns its argument. It may be nil.
-	Reveal func(ctx context.Context, o registry.Object, kv past.KeyValue, revision int64) past.KeyValue
+	Reveal Revealer // may be nil
 }
+
+// Revealer returns a value, which its key had at a revision, in a form that can be compared and written back. If it has that form
+// already, or can't get it, the result is the argument.
+type Revealer func(ctx context.Context, o registry.Object, kv past.KeyValue, revision int64) past.KeyValue
 
 // Read reads the deletions from a revision on, and the earlier ones of the same accident. For revision 0, it reads all. A long
 // history is hard work for etcd.

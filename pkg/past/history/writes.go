@@ -123,7 +123,7 @@ func (l *Log) takeWrites(ctx context.Context) error {
 			pending = append(pending, &Write{Object: d.object(), Key: d.key, Revision: d.began, Verb: Deleted, Before: d.value, deletion: d})
 		}
 	}
-	if err := l.reveal(ctx, pending); err != nil {
+	if err := l.reveal(ctx, slices.Concat(l.writes, pending)); err != nil {
 		return err
 	}
 	l.writes = append(l.writes, slices.DeleteFunc(pending, func(w *Write) bool { return !w.describe() })...)
@@ -158,7 +158,7 @@ func (l *Log) readBefore(ctx context.Context, writes []*Write) error {
 	return nil
 }
 
-// reveal replaces the encrypted values of writes, as far as the input knows them.
+// reveal passes the values of writes through the input's [Revealer].
 func (l *Log) reveal(ctx context.Context, writes []*Write) error {
 	if l.in.Reveal == nil {
 		return nil
@@ -174,7 +174,7 @@ func (l *Log) reveal(ctx context.Context, writes []*Write) error {
 			before = max(w.deletion.revision(), l.From)
 		}
 		for kv, revision := range map[*past.KeyValue]int64{&w.Before: before, &w.After: w.Revision} {
-			if isEncrypted(*kv) {
+			if kv.Value != nil {
 				group.Go(func() error {
 					*kv = l.in.Reveal(ctx, w.Object.Object, *kv, revision)
 					return ctx.Err()

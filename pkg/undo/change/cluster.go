@@ -116,6 +116,11 @@ func triesAfter(answer error) int {
 // get reads a step's object.
 func (c *Cluster) get(ctx context.Context, s *Step) error {
 	client, err := c.client(s.place())
+	if meta.IsNoMatchError(err) && c.hasOtherVersion(s) {
+		s.block(reason.Unserved, s.kind.GroupVersion().String())
+		s.now, s.stale = nil, false
+		return nil
+	}
 	if meta.IsNoMatchError(err) && c.isUndefined(ctx, s) {
 		s.now, s.stale = nil, false
 		return nil
@@ -132,6 +137,12 @@ func (c *Cluster) get(ctx context.Context, s *Step) error {
 	}
 	s.stale = err != nil
 	return err
+}
+
+// hasOtherVersion reports whether the API server serves the kind of a step's object in any version.
+func (c *Cluster) hasOtherVersion(s *Step) bool {
+	_, err := c.client(place{s.kind.GroupKind().WithVersion(""), s.Namespace})
+	return err == nil
 }
 
 // isUndefined reports whether a step's object is a custom resource whose definition is gone. That a type is not listed

@@ -11,8 +11,10 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/tools/pager"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -68,9 +70,10 @@ func (c *Cluster) findRisks(ctx context.Context, deletions []*Step) error {
 			s.Risk = "all its custom resources"
 		case s.holdsData():
 			s.Risk = "the data on its disk"
-		case err == nil && made.Annotations["helm.sh/resource-policy"] == "keep":
-			s.Risk = "its content, which Helm itself would keep"
 		case err == nil:
+			if made.Annotations["helm.sh/resource-policy"] == "keep" {
+				s.Risk = "its content, which Helm itself would keep"
+			}
 			owners[made.UID], places[place{corev1.SchemeGroupVersion.WithKind("PersistentVolumeClaim"), s.Namespace}] = s, true
 			if s.Namespace == "" {
 				places[place{kind: corev1.SchemeGroupVersion.WithKind("Namespace")}] = true
@@ -97,11 +100,19 @@ func (c *Cluster) findOwnedData(ctx context.Context, p place, owners map[types.U
 	if err != nil {
 		return err
 	}
-	list, err := client.List(ctx, metav1.ListOptions{})
+	var owned []metav1.Object
+	pages := pager.New(func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) { return client.List(ctx, o) })
+	err = pages.EachListItem(ctx, metav1.ListOptions{}, func(item runtime.Object) error {
+		held, err := meta.Accessor(item)
+		if err == nil && len(held.GetOwnerReferences()) > 0 {
+			owned = append(owned, held)
+		}
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	for _, held := range list.Items {
+	for _, held := range owned {
 		seen := map[types.UID]bool{}
 		for above := held.GetOwnerReferences(); len(above) > 0; above = above[1:] {
 			switch owner := above[0]; {

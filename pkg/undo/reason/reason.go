@@ -114,6 +114,7 @@ const (
 	ChangedAgain
 	CreatedAgain
 	Unchangeable
+	Unserved
 	ReleaseHeld
 	ReleaseCut
 	NotReached
@@ -206,6 +207,7 @@ var texts = map[Code]string{
 	ChangedAgain:  "a controller or a webhook has changed {1} again",
 	CreatedAgain:  "it was deleted, and something has created it again",
 	Unchangeable:  "{1} can't be changed back",
+	Unserved:      "its earlier state is stored as {1}, which the API server doesn't serve",
 	ReleaseHeld:   "Helm's records stay as they are because of {1}",
 	ReleaseCut:    "that Helm operation began earlier, and its records go back only as a whole",
 	NotReached:    "the command has ended before that",

@@ -44,6 +44,13 @@ func (a API) Resource(kind schema.GroupVersionKind, namespace string) (dynamic.R
 	return a.Client.Resource(mapping.Resource), nil
 }
 
+// ServesOnlyOtherVersions reports whether the API server has a kind, but not in its version.
+func (a API) ServesOnlyOtherVersions(kind schema.GroupVersionKind) bool {
+	_, exact := a.Mapper.RESTMapping(kind.GroupKind(), kind.Version)
+	_, preferred := a.Mapper.RESTMapping(kind.GroupKind())
+	return meta.IsNoMatchError(exact) && preferred == nil
+}
+
 // adopt points an object's owner references at the owners that were recreated, by us or by someone else, and drops the
 // references to owners that are gone.
 func (a API) adopt(ctx context.Context, object *unstructured.Unstructured, uids map[types.UID]types.UID) error {

@@ -1,0 +1,75 @@
+//go:build linux && drills
+
+package accident
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// playStoredForms changes objects whose values in etcd are of no use without the API server, and one whose revert destroys data.
+func (c *cluster) playStoredForms(t *testing.T) {
+	c.clear(t)
+	c.Kubectl(t, "", "create", "namespace", "forms")
+	c.Kubectl(t, "", "label", "namespace", "forms", "drill=yes")
+	c.Kubectl(t, "", "create", "secret", "generic", "db", "--from-literal=password=old", "-n", "forms")
+	c.Kubectl(t, shrinkingSet, "create", "-f", "-", "-n", "forms")
+	objects := []string{"secret/db"}
+	if strings.Contains(c.Kubectl(t, "", "api-resources", "-o", "name"), "resourceclaimtemplates") { // Kubernetes 1.34 stores them as a beta
+		c.Kubectl(t, claimTemplate, "create", "-f", "-", "-n", "forms")
+		objects = append(objects, "resourceclaimtemplate/gpu")
+	}
+	time.Sleep(pause)
+	intact, backup := fmt.Sprint(c.advance(t)), filepath.Join(t.TempDir(), "snapshot.db")
+	if _, ok := c.run(t, "backup", "-f", backup); !ok {
+		t.Fatal("the backup has failed")
+	}
+	for _, object := range objects {
+		for _, args := range [][]string{{"undo", "--since", ""}, {"revert", object, "--at", intact}, {"revert", "-l", "team=b", "--at", intact}} {
+			if args[0] == "undo" {
+				args[2] = fmt.Sprint(c.advance(t))
+			}
+			c.Kubectl(t, "", "label", object, "team=b", "-n", "forms")
+			_, ok := c.run(t, append(args, "-n", "forms", "--yes")...)
+			if labels := c.Kubectl(t, "", "get", object, "-n", "forms", "-o", "jsonpath={.metadata.labels}"); !ok || strings.Contains(labels, "team") {
+				t.Fatalf("%s of %s: the exit code is 0: %t, and the labels are %s", args[0], object, ok, labels)
+			}
+		}
+	}
+	if len(objects) > 1 { // the API server can't convert what is in a backup
+		c.Kubectl(t, "", "label", objects[1], "team=b", "-n", "forms")
+		for _, selection := range []string{objects[1], "resourceclaimtemplates"} {
+			if out, ok := c.run(t, "revert", selection, "--from-file", backup, "-n", "forms", "--yes"); !ok && !strings.Contains(out, "set them by hand") {
+				t.Errorf("revert %s from a backup has failed without a way on", selection)
+			}
+		}
+	}
+
+	c.Kubectl(t, "", "scale", "statefulset/db", "--replicas=2", "-n", "forms")
+	revert := []string{"revert", "statefulset/db", "--at", intact, "-n", "forms", "--yes"}
+	for i, args := range [][]string{revert, append(revert, "--overrule", "data-loss")} {
+		_, ok := c.run(t, args...)
+		replicas := c.Kubectl(t, "", "get", "statefulset/db", "-n", "forms", "-o", "jsonpath={.spec.replicas}")
+		if agreed := i == 1; ok != agreed || (replicas == "0") != agreed {
+			t.Errorf("with consent: %t; the exit code is 0: %t, and there are %s replicas", agreed, ok, replicas)
+		}
+	}
+}
+
+func TestStoredForms(t *testing.T) {
+	if *as != "" {
+		t.Skip("this is about the values in etcd")
+	}
+	eachSeed(t, []uint64{1}, func(uint64) bool { return true }, func(t *testing.T, c *cluster, _ uint64) { c.playStoredForms(t) })
+}
+
+const (
+	claimTemplate = `{"apiVersion": "resource.k8s.io/v1", "kind": "ResourceClaimTemplate", "metadata": {"name": "gpu"},
+		"spec": {"spec": {"devices": {"requests": [{"name": "a", "exactly": {"deviceClassName": "gpu.example.com"}}]}}}}`
+	shrinkingSet = `{"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db"}, "spec": {
+		"replicas": 0, "persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"}, "selector": {"matchLabels": {"app": "db"}},
+		"template": {"metadata": {"labels": {"app": "db"}}, "spec": {"containers": [{"name": "db", "image": "db"}]}}}}`
+)
