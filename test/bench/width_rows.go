@@ -66,6 +66,8 @@ var tasks = []task{
 	{name: "tail", sources: archives, line: "tail FROM --since BEFORE --deletes -n " + lostNamespace, shows: lostNamespace},
 	{name: "top", sources: everywhere, line: "top ONLY-FROM", shows: "widgets"},
 	{name: "history", sources: alsoAPI, line: "history ETCD FROM configmap/routes -n " + watchedNamespace, shows: "settings"},
+	{name: "history of all", sources: alsoAPI, line: "history ETCD FROM --since BEFORE", shows: lostNamespace},
+	{name: "undo --dry-run", sources: alsoAPI, line: "undo ETCD FROM --dry-run --since BEFORE -n " + lostNamespace, shows: "1 namespace"},
 	{name: "diff OBJECT", sources: everywhere, line: "diff ETCD FROM --at BEFORE configmap/routes -n " + watchedNamespace, shows: "settings"},
 	{name: "diff -n", sources: everywhere, line: "diff ETCD FROM --at BEFORE -n " + lostNamespace, shows: "deleted"},
 	{name: "diff", sources: everywhere, line: "diff ETCD FROM --at BEFORE", shows: "deleted"},

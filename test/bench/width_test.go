@@ -17,7 +17,6 @@ var unmeasured = map[string]string{
 	"completion": "reads no source",
 	"keygen":     "reads no source",
 	"options":    "reads no source",
-	"undo":       "needs an action to take back; see BenchmarkUndo",
 	"version":    "reads no source",
 }
 
