@@ -97,7 +97,7 @@ func (t *table) changes(ctx context.Context, span past.Span, period stretch) (ch
 	for l := range t.journal.in(span) {
 		start := t.start()
 		if unlinked := l.lastUnlinked(); t.needsWrites(l) && unlinked > max(start, period.from) {
-			start, t.journal.lost = unlinked, max(t.journal.lost, unlinked)
+			start, t.journal.busy[l.namespace] = unlinked, max(t.journal.busy[l.namespace], unlinked)
 		}
 		matters := all || t.needsWrites(l) || slices.ContainsFunc(t.journal.lives[l.key], func(l *life) bool { return l.began() > start })
 		for _, v := range l.versions {
@@ -121,6 +121,8 @@ func (t *table) changes(ctx context.Context, span past.Span, period stretch) (ch
 		change := past.Change{KeyValue: e.keyValue(false)}
 		if e.version == e.versions[0] && !e.marked { // the search of a gap may have found it after the caller's first read
 			change.CreateRevision = e.revision
+		} else if change.CreateRevision == e.revision { // a guess from before that search, which would make this a creation
+			change.CreateRevision--
 		}
 		if e.value != nil {
 			byLife[e.life] = append(byLife[e.life], change)

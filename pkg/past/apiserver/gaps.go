@@ -19,7 +19,9 @@ const (
 	typeSamples = 2
 	mostBursts  = 4
 	// mostVersions is how many versions of each object are looked for within gaps, with [Options.Writes].
-	mostVersions = 32
+	mostVersions = 64
+	// fewVersions are looked for one by one. After that, halving finds the change among many writes of the status.
+	fewVersions = 6
 
 	// historyBits ends the search for a removal when it is known to one part in 262,144 of etcd's history, and no other known
 	// write lies in that part. That is 2 milliseconds of 10 minutes, and usually exact if revisions are counted.
@@ -164,12 +166,45 @@ func (d dating) nextForVersions(l *life) int64 {
 			v.linked = true // until the list replaces it
 			return v.revision
 		}
-		if !follows {
-			v.linked = true
-			return v.revision - 1
+		if follows {
+			continue
 		}
+		if every && !d.single && !v.marked && v.content != 0 {
+			if middle, skip := d.halve(l, i); skip {
+				v.linked = true
+				continue
+			} else if middle > 0 {
+				return middle
+			}
+		}
+		v.linked = true
+		return v.revision - 1
 	}
 	return 0
+}
+
+// halve looks at the unknown time before a version. It reports skip if only the status has changed in it. Otherwise it returns the
+// revision in its middle, or 0 if the one just before the version is the better guess.
+func (d dating) halve(l *life, i int) (middle int64, skip bool) {
+	v, low := l.versions[i], d.forgotten
+	switch {
+	case i > 0 && l.versions[i-1].content == v.content:
+		return 0, true
+	case len(l.versions) < fewVersions:
+		return 0, false
+	case i > 0:
+		low = max(low, l.versions[i-1].until)
+	case l.probed < v.revision: // it didn't exist yet
+		low = max(low, l.probed)
+	}
+	if v.revision-low < 3 {
+		return 0, false
+	}
+	middle = low + (v.revision-low)/2
+	if i == 0 {
+		l.probed = middle
+	}
+	return middle, false
 }
 
 // endBy takes a revision for that of an undated removal, although that may have been earlier.
@@ -243,6 +278,9 @@ func (s *Source) searchGaps(ctx context.Context, tables []*table, span past.Span
 	holders := holdersIn(holding)
 	step(tables, func(ctx context.Context, t *table) error { return t.searchHeld(ctx, span, holders) })
 	bursts := burstsIn(tables, span)
+	if focus := s.focus.Load(); focus > s.compacted.Load() {
+		bursts = append(bursts, focus)
+	}
 	step(tables, func(ctx context.Context, t *table) error { return t.searchAt(ctx, span, bursts) })
 	step(tables, func(ctx context.Context, t *table) error { return t.searchReplaced(ctx, span) })
 	writes := revisionsIn(tables)

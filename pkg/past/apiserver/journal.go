@@ -14,10 +14,11 @@ import (
 
 // journal is what lists and watches have shown of one type. It sends no request.
 type journal struct {
-	head     int64          // the revision of the newest list
-	listed   map[int64]bool // the revisions at which all objects are known
-	watched  []stretch      // all their changes are known; oldest first
-	lost     int64          // up to this revision, a deletion is left out because etcd has forgotten the object
+	head     int64            // the revision of the newest list
+	listed   map[int64]bool   // the revisions at which all objects are known
+	watched  []stretch        // all their changes are known; oldest first
+	lost     int64            // up to this revision, a deletion is left out because etcd has forgotten the object
+	busy     map[string]int64 // by namespace: up to this revision, the changes of an object are left out because it has too many
 	lives    map[string][]*life
 	keys     []string      // those of lives, sorted; nil after a new one
 	searched map[look]bool // for unknown objects
@@ -26,7 +27,7 @@ type journal struct {
 }
 
 func newJournal() *journal {
-	return &journal{listed: map[int64]bool{}, lives: map[string][]*life{}, searched: map[look]bool{}}
+	return &journal{listed: map[int64]bool{}, busy: map[string]int64{}, lives: map[string][]*life{}, searched: map[look]bool{}}
 }
 
 // stretch is the revisions after from, up to and including to.
@@ -49,6 +50,7 @@ type life struct {
 	born     int64      // see created
 	settled  bool       // gone counts as the revision of its removal, although that may have been earlier
 	added    bool       // a watch has shown its creation
+	probed   int64      // the last revision at which it was looked for before its first version
 }
 
 // version is an object after one write.
@@ -64,9 +66,10 @@ type version struct {
 	// outline is only the metadata. It stands for the value of a deleted object that its controller creates again.
 	outline []byte
 
-	marked     bool  // its deletion has begun
-	justMarked bool  // the metadata shows no write after that
-	written    int64 // the latest time in its metadata, in seconds since 1970
+	content    uint32 // is the same for versions that differ only in their status; 0 if the metadata doesn't show that
+	marked     bool   // its deletion has begun
+	justMarked bool   // the metadata shows no write after that
+	written    int64  // the latest time in its metadata, in seconds since 1970
 	owners     []types.UID
 	controlled bool
 	release    string // the namespace of the Helm release that has installed it

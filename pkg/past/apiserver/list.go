@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"strconv"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -229,10 +230,15 @@ func (t *table) outlineOf(s sighting, o metav1.PartialObjectMetadata) ([]byte, e
 // versionOf returns what the journal keeps of an object's metadata.
 func versionOf(o metav1.Object) version {
 	v := version{written: o.GetCreationTimestamp().Unix(), release: o.GetAnnotations()["meta.helm.sh/release-namespace"]}
+	counts := o.GetGeneration() > 1 // some types keep the generation 1 for ever
 	for _, entry := range o.GetManagedFields() {
+		counts = counts || o.GetGeneration() == 1 && entry.Subresource == "status"
 		if entry.Time != nil {
 			v.written = max(v.written, entry.Time.Unix())
 		}
+	}
+	if counts {
+		v.content = crc32.ChecksumIEEE(fmt.Append(nil, o.GetGeneration(), o.GetLabels(), o.GetAnnotations()))
 	}
 	if end := o.GetDeletionTimestamp(); end != nil {
 		began := end.Unix() - *cmp.Or(o.GetDeletionGracePeriodSeconds(), new(int64))

@@ -92,15 +92,25 @@ func (s *Source) Reach() int64 {
 	return reach
 }
 
-// Forgotten returns the types whose history begins later than a revision, so that any deletion since then may be missing.
-func (s *Source) Forgotten(after int64) (types []string) {
+// Forgotten returns the types whose history begins later than a revision, so that any deletion since then may be missing. An
+// object with too many changes counts only if it is in one of some namespaces, or if none is given.
+func (s *Source) Forgotten(after int64, namespaces ...string) (types []string) {
 	for t := range journalsOf(s.asked()) {
-		if max(t.start(), t.journal.lost) > after {
+		begin := max(t.start(), t.journal.lost)
+		for namespace, busy := range t.journal.busy {
+			if len(namespaces) == 0 || slices.Contains(namespaces, namespace) {
+				begin = max(begin, busy)
+			}
+		}
+		if begin > after {
 			types = append(types, t.name())
 		}
 	}
 	return types
 }
+
+// Focus names the last revision before the caller's period. Gaps are then searched for all objects that existed at it.
+func (s *Source) Focus(revision int64) { s.focus.Store(revision) }
 
 // Gaps returns the types of which an object may be missing, if it was both created and deleted after a revision.
 func (s *Source) Gaps(after int64) (types []string) {

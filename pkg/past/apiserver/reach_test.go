@@ -105,19 +105,14 @@ func TestAReplacedObjectIsFoundWithinAGap(t *testing.T) {
 		for _, creationIsWatched := range []bool{false, true} {
 			h := newHistory()
 			h.step = step
-			pass := func(writes int) {
-				for range writes {
-					h.write("secrets", "other", "busy", false)
-				}
-			}
-			pass(300)
+			h.pass(300)
 			h.write("configmaps", "shop", "settings", false)
-			pass(20)
+			h.pass(20)
 			h.write("configmaps", "shop", "settings", true)
-			pass(5)
+			h.pass(5)
 			h.started = h.head
 			h.write("configmaps", "shop", "settings", false)
-			pass(5)
+			h.pass(5)
 			if !creationIsWatched {
 				h.started = h.head
 			}

@@ -56,6 +56,7 @@ type Source struct {
 	ahead     atomic.Int64  // nanoseconds by which the API server's clock is ahead of this machine's
 
 	floor, head atomic.Int64 // see Bounds
+	focus       atomic.Int64 // see Focus; 0 for none
 	stale       atomic.Bool  // the present is known to differ from head
 	compacted   atomic.Int64 // the oldest revision that can be listed
 	compacting  sync.Mutex   // is held during the search for that revision
