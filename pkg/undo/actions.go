@@ -123,6 +123,10 @@ func (u *undeleter) noteActions(plan *planner.Plan) {
 	if others > 0 && u.ID != "" {
 		plan.Notes = append(plan.Notes, planner.Note{Text: "the names, -n or -l leave out " + etcd.Count(others, "more object") + " of this action"})
 	}
+	for _, o := range u.selected.Unreturned {
+		plan.Notes = planner.AddNote(plan.Notes, planner.Object{Object: o},
+			"stays deleted because it has a controller, but that has not created it again; undelete brings it back by its name")
+	}
 	for _, a := range u.selected.Neighbors {
 		u.User.Warn(warning.Note(warning.Scope, "the same client wrote %s within seconds; if that was the same command, undo it too: %s",
 			etcd.Count(len(a.Created)+len(a.Changed)+len(a.Deleted), "more object"), u.withSource("undo", string(a.ID))))
@@ -130,6 +134,9 @@ func (u *undeleter) noteActions(plan *planner.Plan) {
 	for _, a := range u.selected.Undos {
 		u.User.Warn(warning.Note(warning.Scope, "an undo in this period stays, because it took back something older; to take it back too: %s",
 			u.withSource("undo", string(a.ID))))
+		if a.Reverses != "" {
+			u.User.Warn(warning.Note(warning.Scope, "if that undo was interrupted, finish it: %s", u.withSource("undo", string(a.Reverses))))
+		}
 	}
 	if u.ID == "" && u.endsEarly() {
 		u.User.Warn(warning.Shortfall("the backup ends at revision %d, so later actions are not included; undo those first: %s", u.deletions.To,
@@ -161,6 +168,12 @@ func (u *undeleter) whereToLook() []command.Text {
 	hints := []command.Text{command.Textf("see what can be undone: %s", u.withSource("history"))}
 	if unread := u.unreadTypes(); len(unread) > 0 {
 		hints = append(hints, command.Textf("the writes of %s are not known, because they can't be listed; -v shows why", SomeTypes(unread)))
+	}
+	if u.readsAPIServer() && u.filter.Since > 0 {
+		if lost := u.APIServer.Forgotten(u.filter.Since-1, u.namespacesAsked()...); len(lost) > 0 {
+			hints = append(hints, command.Textf("the API server no longer shows every change of %s; see what revert could change back: %s",
+				SomeTypes(lost), u.withEtcd("diff", "--at", strconv.FormatInt(max(u.filter.Since-1, u.APIServer.Compacted()), 10))))
+		}
 	}
 	if u.Spec.NamesBackup() {
 		hints = append(hints, command.Textf("the cluster itself has the actions since the end of the backup: %s", u.withEtcd("history")))

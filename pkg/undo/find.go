@@ -121,6 +121,9 @@ func (u *undeleter) readLog(ctx context.Context, stretch *source.Stretch) (err e
 	if u.lists { // a list brings nothing back
 		u.filter.Since, u.filter.MaybeSince = first, 0
 	}
+	if u.readsAPIServer() && first > 0 {
+		u.APIServer.Focus(first - 1)
+	}
 	u.deletions, err = history.Read(ctx, in, first)
 	if err != nil || stretch.Running {
 		return err
@@ -182,6 +185,9 @@ func (u *undeleter) planChoice(ctx context.Context) (_ *planner.Plan, err error)
 		return nil, fmt.Errorf("%w between revisions %d and %d", past.ErrNotDeleted, u.deletions.From, u.deletions.To)
 	}
 	if err := u.checkChoice(ctx); err != nil {
+		return nil, err
+	}
+	if err := u.checkOutdated(ctx); err != nil {
 		return nil, err
 	}
 	kept := u.keep(u.choice)

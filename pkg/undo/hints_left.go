@@ -45,7 +45,8 @@ func (u *undeleter) nextSteps(plan *planner.Plan, left []planner.Left) (hints []
 		if l.Volume != "" && len(hints) < 2*planner.FewNames {
 			hints = append(hints, volumeHints(l)...)
 		}
-		if said[l.Reason] || l.Volume != "" {
+		another := l.Reason.Code == reason.Replaced && l.Object.Object != left[0].Object.Object && len(hints) < planner.FewNames
+		if said[l.Reason] && !another || l.Volume != "" {
 			continue
 		}
 		said[l.Reason] = true

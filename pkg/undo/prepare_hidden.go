@@ -157,7 +157,7 @@ func (u *undeleter) noteReach(plan *planner.Plan) {
 		plan.Notes = append(plan.Notes, planner.Note{Text: DescribeGaps(gaps)})
 	}
 	const lost = "the API server has forgotten the changes of %s from that time, so objects of these types may be missing"
-	switch types, period := u.APIServer.Forgotten(after), u.Several && u.Names == nil; {
+	switch types, period := u.APIServer.Forgotten(after, u.namespacesAsked()...), u.Several && u.Names == nil; {
 	case len(types) == 0:
 	case period || plan.Target.Has(planner.NamespaceType):
 		u.User.Warn(warning.Shortfall(lost, SomeTypes(types)))
@@ -167,6 +167,20 @@ func (u *undeleter) noteReach(plan *planner.Plan) {
 	if plan.Target.Has(planner.DefinitionType) && u.onlyCached() {
 		u.User.Warn(warning.Shortfall("custom resources stay deleted, because the API server has dropped them with their CRD, and etcd has forgotten them"))
 	}
+}
+
+// namespacesAsked returns the namespaces of the action that an ID names, or else that of -n. It is empty if all count.
+func (u *undeleter) namespacesAsked() (namespaces []string) {
+	if u.ID != "" && u.selected != nil {
+		for _, life := range u.selected.Lives {
+			namespaces = append(namespaces, life.Namespace)
+		}
+		return slices.Compact(slices.Sorted(slices.Values(namespaces)))
+	}
+	if u.Namespace != "" {
+		return []string{u.Namespace}
+	}
+	return nil
 }
 
 // limitToAPIServer lets a list say how far the API server's answer reaches. A gap is a shortfall only if it leaves the user's

@@ -30,7 +30,7 @@ func PrepareRevertAll(ctx context.Context, o Options) (*Job, error) {
 	if err := r.checkOwner(ctx); err != nil {
 		return nil, err
 	}
-	plan := &planner.Plan{Target: u.Target, ByRevision: u.At.Revision() > 0}
+	plan := &planner.Plan{Target: u.Target, ByRevision: u.At.Revision() > 0, Within: u.commonNamespace()}
 	var steps []change.Step
 	state, err := source.Open(ctx, u.Spec, u.At.Moment, func(state *source.State) (err error) {
 		u.revision, plan.Revision, plan.At = state.Revision, state.Revision, timeOfState(ctx, state, u.At.Moment)
@@ -133,13 +133,12 @@ func (u *undeleter) refuseUnknown(what string, revision int64) error {
 }
 
 // checkNames returns an error for a name that meant nothing at the earlier state, because it is probably mistyped. A manifest
-// may have newer objects.
+// may have newer objects, but not only those.
 func (u *undeleter) checkNames(ctx context.Context, state *source.State) error {
-	if len(u.Manifests) > 0 {
-		return nil
-	}
 	for _, name := range u.Names {
-		if err := u.unreadName(name); err != nil {
+		if err := u.unreadName(name); err != nil && len(u.Manifests) > 0 {
+			continue
+		} else if err != nil {
 			return err
 		}
 		exists := name.Key != ""
@@ -150,9 +149,15 @@ func (u *undeleter) checkNames(ctx context.Context, state *source.State) error {
 			}
 			exists = kv != nil
 		}
-		if !exists {
+		switch inManifest := len(u.Manifests) > 0; {
+		case exists && inManifest:
+			return nil
+		case !exists && !inManifest:
 			return u.refuseUnknown(name.String()+" did not exist", state.Revision)
 		}
+	}
+	if len(u.Manifests) > 0 && len(u.Names) > 0 {
+		return u.refuseUnknown("no object of the manifest, such as "+u.Names[0].String()+", existed", state.Revision)
 	}
 	return nil
 }

@@ -57,8 +57,10 @@ type reversion struct {
 	time      time.Time // see source.State
 	then, now *unstructured.Unstructured
 	client    dynamic.ResourceInterface
-	foreign   bool     // then is from another cluster
-	leftOut   []string // the fields that can't be changed back; then has their present values
+	cluster   *change.Cluster
+	lostClaim registry.Object // see change.Step
+	foreign   bool            // then is from another cluster
+	leftOut   []string        // the fields that can't be changed back; then has their present values
 }
 
 func newReversion(o RevertOptions) *reversion {
@@ -92,7 +94,8 @@ func PrepareRevert(ctx context.Context, o RevertOptions) (*RevertPlan, error) {
 	case deleting && (!differs || r.DryRun):
 		plan.Refusal = r.beingDeleted(r.now, "nothing was changed")
 	case differs:
-		plan.Writes, plan.Risk = !r.DryRun, change.RiskOfUpdate(r.now, r.reverted(r.now))
+		plan.Writes = !r.DryRun
+		plan.Risk, r.lostClaim = r.cluster.RiskOfUpdate(ctx, r.now, r.reverted(r.now))
 		if deleting {
 			plan.Warnings = append(plan.Warnings, warning.Advisory(warning.Verdict, "%s is being deleted, and revert changes only its content", r.name()))
 		}
@@ -180,6 +183,7 @@ func (r *reversion) readFrom(ctx context.Context, earlier *source.State) error {
 	if err := r.checkSource(ctx, earlier); err != nil {
 		return err
 	}
+	r.cluster = &change.Cluster{Resource: api.Resource}
 	r.now, r.client, err = api.ReadNow(ctx, r.then)
 	if errors.Is(err, writer.ErrGone) {
 		return command.WithHint(fmt.Errorf("%s: %w", r.name(), err), "bring it back: %s", r.withSource("undelete", objectArgs(r.Target.Object)...))

@@ -33,8 +33,8 @@ func Revert(ctx context.Context, plan *RevertPlan) (RevertResult, error) {
 		return result, plan.Refusal
 	}
 	if plan.Risk != "" && !plan.DeletesData {
-		return result, command.WithHint(fmt.Errorf("nothing was changed, because the revert of %s may destroy %s", r.name(), plan.Risk),
-			"to do it all the same: %s", rerun.Overrule(rerun.DataLoss))
+		return result, command.WithHints(fmt.Errorf("nothing was changed, because the revert of %s may destroy %s", r.name(), plan.Risk),
+			append(r.claimHints(r.lostClaim), command.Textf("to do it all the same: %s", rerun.Overrule(rerun.DataLoss)))...)
 	}
 	if plan.OnlyManagers {
 		if err := r.giveBack(ctx, r.now); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/discovery"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
@@ -81,7 +82,12 @@ func (u *undeleter) planSteps(ctx context.Context, plan *planner.Plan, steps []c
 	for _, back := range slices.Concat(plan.Objects, planner.ObjectsOf(plan.NewUID)) {
 		o.Returning[back.Object] = back.Lost.Value
 	}
-	u.cluster = &change.Cluster{Resource: api.Resource}
+	core, coreErr := u.Clients.Core()
+	names, _, err := u.Clients.Metadata()
+	if err := cmp.Or(coreErr, err); err != nil {
+		return err
+	}
+	u.cluster = &change.Cluster{Resource: api.Resource, Types: discovery.NewDiscoveryClient(core.RESTClient()).ServerPreferredResources, Names: names}
 	u.User.Step("comparing " + etcd.Count(len(steps), "object") + " with the cluster")
 	plan.Steps, err = u.cluster.Plan(ctx, steps, o)
 	stepped, redone := map[registry.Object]bool{}, map[string]bool{}
@@ -90,6 +96,9 @@ func (u *undeleter) planSteps(ctx context.Context, plan *planner.Plan, steps []c
 	}
 	plan.Left = slices.DeleteFunc(plan.Left, func(left planner.Left) bool { return left.Reason.HasSuccessor() && stepped[left.Object.Object] })
 	for _, s := range plan.Steps {
+		if s.IsRunningRelease() {
+			plan.Notes = planner.AddNote(plan.Notes, planner.Object{Object: s.Object.Object}, "Helm has not finished this; if it still runs, stop it first")
+		}
 		if tool, pause := s.Redoer(); tool != "" && s.Acts() && !redone[command.Join(pause)] {
 			redone[command.Join(pause)] = true
 			plan.Cautions.Redoers = append(plan.Cautions.Redoers, planner.Redoer{Tool: tool, Pause: command.Join(pause)})
@@ -182,6 +191,9 @@ func (u *undeleter) explainSteps(steps []change.Step) error {
 	var hints []command.Text
 	said := map[string]bool{}
 	for _, s := range left {
+		if s.Reason.Code == reason.NeedsConsent && len(hints) < planner.FewNames {
+			hints = append(hints, u.claimHints(s.LostClaim)...)
+		}
 		if hint := u.stepHint(s); !hint.IsZero() && !said[hint.String()] && len(hints) < planner.FewNames {
 			hints, said[hint.String()] = append(hints, hint), true
 		}
@@ -199,6 +211,14 @@ func followsOthers(s change.Step) int {
 		return 1
 	}
 	return 0
+}
+
+// claimHints say how to keep the volume of a claim that scaling down has deleted. There are none if the claim is zero.
+func (e *Env) claimHints(claim registry.Object) []command.Text {
+	if claim.Name == "" {
+		return nil
+	}
+	return []command.Text{command.Textf("bring back each deleted claim first, and then run this again: %s", e.withSource("undelete", objectArgs(claim)...))}
 }
 
 const setByHand = "start a shell in which kubectl shows the earlier values, and set them by hand: %s"
@@ -234,6 +254,8 @@ func (u *undeleter) stepHint(s change.Step) command.Text {
 		return command.Textf(setByHand, u.withSource("at", strconv.FormatInt(s.Revision, 10)))
 	case s.Verb == change.Delete:
 		return command.Textf("to delete it all the same: %s", kubectl("delete", o))
+	case code == reason.Unchangeable && o.ResourceName() == "secrets": // diff hides its values
+		return command.Textf("see how to get the rest: %s", u.withSource("revert", append(objectAt(o, s.Revision), "--dry-run")...))
 	case code == reason.Unchangeable, code == reason.Undecodable:
 		return command.Textf("see the earlier values: %s", u.withSource("diff", objectAt(o, s.Revision)...))
 	}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 
@@ -65,6 +66,7 @@ func (s *Session) Confirm(ctx context.Context, question string) (bool, error) {
 	case answer := <-answers:
 		return answer == "y" || answer == "yes", nil
 	case <-ctx.Done():
+		_, _ = fmt.Fprintln(s.ErrOut) // the question's line has not ended
 		return false, ctx.Err()
 	}
 }

@@ -83,3 +83,29 @@ func TestEncryptedDefinitionInsideABackup(t *testing.T) {
 	}
 	s.want(false, definition)
 }
+
+func TestAnArchiveThatHasStoppedBringsBackNothingOutdated(t *testing.T) {
+	s := newStage(t)
+	const changed, same = "configmaps/default/changed", "configmaps/default/same"
+	s.put(changed, `/"data": {"color": "green"}`)
+	s.put(same)
+	archive := " -n default --archive " + s.newArchive()
+	s.put(changed, `/"data": {"color": "red"}`)
+	s.remove(changed, same)
+	s.says(1, "undelete cm/changed"+archive+atOnce, "etcd has a newer state of configmap default/changed", "nothing was changed")
+	s.says(0, "undelete cm/same"+archive+atOnce)
+	s.want(false, changed)
+	s.compact()
+	s.says(0, "undelete cm/changed"+archive+atOnce)
+	s.wantColor("green", "changed")
+}
+
+func TestATokenComesBackWithItsServiceAccount(t *testing.T) {
+	s := newStage(t)
+	const account, token = "serviceaccounts/default/ci", "secrets/default/ci-token"
+	s.put(account)
+	s.put(token, `"annotations": {"kubernetes.io/service-account.name": "ci", "kubernetes.io/service-account.uid": "`+account+`"}`)
+	s.remove(account, token)
+	s.says(0, "undelete sa/ci -n default"+atOnce)
+	s.want(true, account, token)
+}

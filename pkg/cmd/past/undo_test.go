@@ -3,6 +3,8 @@ package past
 import (
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -87,7 +89,12 @@ func TestRevertTakesSeveralObjects(t *testing.T) {
 	s.says(1, "revert cm/a cm/typo"+at, "did not exist")
 	s.says(1, "revert -l app=typo"+at, "had the labels app=typo")
 	s.says(1, "revert cm"+strings.Replace(at, "default", "typo", 1), "namespace typo had no object")
-	s.says(0, "revert cm/untouched -l !app"+at, "nothing to do")
+	manifest := filepath.Join(t.TempDir(), "app.yaml")
+	if err := os.WriteFile(manifest, []byte("{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.says(1, "revert --manifest "+manifest+strings.Replace(at, "default", "typo", 1), "no object of the manifest")
+	s.says(0, "revert cm/untouched -l !app"+at, "nothing to do", "namespace default")
 	s.wantColor("red", "a")
 	s.says(0, "revert cm a b"+at, "2 changed back")
 	s.wantColor("green", "a", "b")

@@ -33,6 +33,9 @@ func aboutUndo(s *render.Screen, plan *planner.Plan) string {
 }
 
 func aboutRevert(s *render.Screen, plan *planner.Plan) string {
+	if plan.Within != "" {
+		return "namespace " + plan.Within + ", back to " + momentText(s, plan.At, plan.Revision)
+	}
 	return "back to " + momentText(s, plan.At, plan.Revision)
 }
 

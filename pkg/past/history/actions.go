@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
+
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
@@ -26,6 +28,8 @@ type Action struct {
 	Created []Object `json:"created,omitempty"`
 	Changed []Object `json:"changed,omitempty"` // also those that it has deleted and created again
 	Deleted []Object `json:"deleted,omitempty"` // without what they owned or contained
+	// Reverses is the action that this one takes back, if it is an undo and the history has both.
+	Reverses ActionID `json:"reverses,omitempty"`
 	// Others is how many more objects it has written, which the filter leaves out.
 	Others int `json:"otherObjects,omitempty"`
 }
@@ -37,7 +41,8 @@ type Life struct {
 	Writes []*Write // in order
 	// Later are the other writes of the object that follow the first of these.
 	Later []*Write
-	// Foreign is an object that somebody else has created in this namespace or of this definition, and that still exists. It may be nil.
+	// Foreign is an object that somebody else has given this one as its owner, and that still exists. It may be nil. A custom
+	// resource has none, because it is meant to own what its operator creates.
 	Foreign *Write
 	// Adopted is an older object that belongs to the one which the writes have created. It is zero if there is none.
 	Adopted registry.Object
@@ -92,10 +97,13 @@ func (f Filter) matches(life Life) bool {
 func (l *Log) summarize(a *action, writes []*Write, f Filter) (Action, bool) {
 	first := writes[0]
 	s := Action{ID: a.writes[0].id(), At: l.timeOfWrite(first), Client: a.client, Since: first.Revision, Until: writes[len(writes)-1].Revision}
+	if a.reverses != nil && len(a.reverses.writes) > 0 {
+		s.Reverses = a.reverses.writes[0].id()
+	}
 	for _, life := range livesOf(writes) {
 		first, last := life.Writes[0], life.Writes[len(life.Writes)-1]
 		switch {
-		case !life.Existed() && !life.Exists(), first != last && sameContent(first.Before, last.After):
+		case !life.Existed() && !life.Exists(), first != last && SameContent(first.Before, last.After):
 		case !f.matches(life):
 			s.Others++
 		case !life.Existed():
@@ -141,6 +149,8 @@ type Selected struct {
 	Undos []Action
 	// Neighbors are the actions of the same client just before and after that of an ID. A slow command may have made them too.
 	Neighbors []Action
+	// Unreturned were deleted in the period. They are left out because they have a controller, which has not created them again.
+	Unreturned []registry.Object
 	// Cut means that the history begins just before the first write, so the beginning of its action may be missing.
 	Cut bool
 }
@@ -185,10 +195,16 @@ func (l *Log) Select(id ActionID, f Filter, since time.Time) (*Selected, error) 
 		return nil, ErrNoAction
 	}
 	l.findLives(s, chosen, f)
-	if id == "" {
-		return s, checkAmbiguous(s.Lives, f.Names)
+	if id != "" {
+		return s, nil
 	}
-	return s, nil
+	for _, d := range l.deletions {
+		meant := f.hasRevision(d.began) && f.narrows(d) && (f.Names == nil || slices.ContainsFunc(f.Names, d.has))
+		if meant && d.onlyControlled() && d.isAbsent() {
+			s.Unreturned = append(s.Unreturned, d.Object)
+		}
+	}
+	return s, checkAmbiguous(s.Lives, f.Names)
 }
 
 // checkAmbiguous returns an error if a name means objects in several namespaces.
@@ -234,7 +250,7 @@ func (l *Log) neighborsOf(a *action, f Filter) (found []Action) {
 		sameClient := other != a && other.client == a.client && sameKind
 		prunes := first.mayPrune(second) || second.mayPrune(first)
 		alike := sameClient || prunes && !l.hasPause(first.last(), second.writes[0], actionPause)
-		if !alike || bounded || l.hasPause(first.last(), second.writes[0], near) {
+		if !alike || bounded || l.hasPause(first.last(), second.writes[0], near) || sameClient && l.hasActionBetween(first, second) {
 			continue
 		}
 		repeats := slices.ContainsFunc(other.writes, func(w *Write) bool { return a.keys[w.Key] != nil })
@@ -243,6 +259,13 @@ func (l *Log) neighborsOf(a *action, f Filter) (found []Action) {
 		}
 	}
 	return found
+}
+
+// hasActionBetween reports whether the client of two actions has begun a third between them.
+func (l *Log) hasActionBetween(first, second *action) bool {
+	return first.client != "" && slices.ContainsFunc(l.actions, func(a *action) bool {
+		return a.client == first.client && first.writes[0].Revision < a.writes[0].Revision && a.writes[0].Revision < second.writes[0].Revision
+	})
 }
 
 // mayPrune reports whether another action has only deleted objects, and the first of them was applied by this one's client.
@@ -290,13 +313,16 @@ func (l *Log) findLives(s *Selected, chosen map[*Write]bool, f Filter) {
 	}
 }
 
-// findOthers sets what other writes have done to the objects of some lives, and inside them.
+// findOthers sets what other writes have done to the objects of some lives, and what they have made depend on those.
 func (l *Log) findOthers(lives []Life) {
-	byName, own := map[registry.Object]*Life{}, map[*Write]bool{}
+	byName, own, created := map[registry.Object]*Life{}, map[*Write]bool{}, map[types.UID]*Life{}
 	for i, life := range lives {
 		byName[life.Object.Object], lives[i].Adopted = &lives[i], l.adoptedBy(life)
 		for _, w := range life.Writes {
 			own[w] = true
+			if w.Verb == Created && w.meta != nil && life.Group == "" {
+				created[w.meta.UID] = &lives[i]
+			}
 		}
 	}
 	for _, other := range livesOf(slices.DeleteFunc(slices.Clone(l.writes), func(w *Write) bool { return own[w] })) {
@@ -304,8 +330,11 @@ func (l *Log) findOthers(lives []Life) {
 		if life != nil {
 			life.Later = slices.DeleteFunc(other.Writes, func(w *Write) bool { return w.Revision < life.Writes[0].Revision })
 		}
-		for _, place := range last.asDeletion().places() {
-			if holder := byName[place]; holder != nil && life == nil && other.Exists() {
+		if life != nil || !other.Exists() || last.meta == nil {
+			continue
+		}
+		for _, owner := range last.meta.OwnerReferences {
+			if holder := created[owner.UID]; holder != nil {
 				holder.Foreign = last
 			}
 		}

@@ -3,6 +3,7 @@ package history_test
 import (
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -44,7 +45,29 @@ func (s *story) write(client, metadata string, names ...string) {
 	}
 }
 
-func pathOf(name string) string { return strings.Replace(name, "/", "/shop/", 1) }
+func pathOf(name string) string { return path.Join(path.Dir(name), "shop", path.Base(name)) }
+
+// markUndone gives an object the mark with which an undo announces its deletion.
+func (s *story) markUndone(name string) {
+	const mark = `"managedFields": [{"manager": "kubectl-etcd-undo", "fieldsV1": {"f:mark": {}}}, `
+	s.PutValue(pathOf(name), strings.Replace(s.Stored[pathOf(name)], `"managedFields": [`, mark, 1))
+}
+
+func (s *story) undoCreation(name string) {
+	s.markUndone(name)
+	s.Delete(pathOf(name))
+}
+
+// readDeletions returns the log that undelete reads.
+func (s *story) readDeletions() *history.Log {
+	s.Helper()
+	live := past.Live{Client: s.Client}
+	l, err := history.Read(s.Context(), history.Input{Then: live, Now: live, Running: true, Prefix: "/registry/"}, 0)
+	if err != nil {
+		s.Fatal(err)
+	}
+	return l
+}
 
 func (s *story) read() *history.Log {
 	s.Helper()
@@ -209,6 +232,28 @@ func TestWritesAreGroupedIntoActions(t *testing.T) {
 			const controller = `"managedFields": [{"manager": "kube-controller-manager", "operation": "Update", "time": "2100-01-01T00:00:00Z"}, `
 			s.PutValue(pathOf("configmaps/a"), strings.Replace(s.Stored[pathOf("configmaps/a")], `"managedFields": [`, controller, 1))
 		}, []string{"one +a", " -a", "kubectl-etcd +a"}},
+		"an installation that Helm takes back": {func(s *story) {
+			s.write("one", installed, "configmaps/a")
+			s.wait(6)
+			s.record(1, "pending-install")
+			s.write("helm", installed, "configmaps/a")
+			s.wait(20)
+			s.record(1, "uninstalling")
+			s.Delete(pathOf("configmaps/a"), pathOf("secrets/sh.helm.release.v1.r.v1"))
+		}, []string{"one +a", "helm -a"}},
+		"a selector that overwrites somebody's Endpoints": {func(s *story) {
+			s.write("one", "", "services/specs/db", "services/endpoints/db")
+			s.wait(6)
+			s.write("two", "", "services/specs/db")
+			s.write("kube-controller-manager", "", "services/endpoints/db", "services/endpoints/db")
+		}, []string{"one +db +db", "two ~db ~db"}},
+		"an undo that only deletes": {func(s *story) {
+			s.write("one", "", "configmaps/a", "configmaps/b")
+			s.wait(6)
+			s.undoCreation("configmaps/a")
+			s.wait(6)
+			s.Delete(pathOf("configmaps/b"))
+		}, []string{"one +a +b", "kubectl-etcd -a", " -b"}},
 		"an encrypted value": {func(s *story) {
 			s.PutValue(pathOf("secrets/a"), "k8s:enc:aescbc:v1:key1:x")
 			s.write("one", "", "configmaps/b")
@@ -279,7 +324,10 @@ func TestAPeriodLeavesTheUndoOfSomethingOlder(t *testing.T) {
 	for since, want := range map[time.Time][2]int{accident: {2, 0}, s.now: {0, 1}} {
 		selected, err := s.read().Select("", history.Filter{Since: 1}, since)
 		if err != nil || [2]int{len(selected.Actions), len(selected.Undos)} != want {
-			t.Errorf("since %s: got %+v, %v, want %d actions and skipped undos", since, selected, err, want)
+			t.Fatalf("since %s: got %+v, %v, want %d actions and skipped undos", since, selected, err, want)
+		}
+		if undo := slices.Concat(selected.Undos, selected.Actions)[0]; undo.Reverses != s.read().Actions(history.Filter{})[1].ID {
+			t.Errorf("the undo doesn't name the accident: %+v", undo)
 		}
 	}
 }
@@ -304,14 +352,7 @@ func TestAnOlderDependentIsNotTheActions(t *testing.T) {
 
 func TestTheRecordOfAnUndoneUpgradeIsNotMissing(t *testing.T) {
 	s := newStory(t)
-	accidents := func() []history.Accident {
-		live := past.Live{Client: s.Client}
-		l, err := history.Read(s.Context(), history.Input{Then: live, Now: live, Running: true, Prefix: "/registry/"}, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return l.Accidents(history.Filter{}).Accidents
-	}
+	accidents := func() []history.Accident { return s.readDeletions().Accidents(history.Filter{}).Accidents }
 	s.record(1, "superseded")
 	s.record(2, "deployed")
 	s.Delete(pathOf("secrets/sh.helm.release.v1.r.v2"))
@@ -372,5 +413,74 @@ func TestAFinishedJobComesBackWithItsRelease(t *testing.T) {
 	s.Delete(pathOf("jobs/init"), pathOf("secrets/sh.helm.release.v1.r.v1"))
 	if got := s.actions(); !strings.Contains(got[len(got)-1], "-init") {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestWhatAnUndoHasDeletedIsNoAccident(t *testing.T) {
+	s := newStory(t)
+	s.write("one", "", "configmaps/a")
+	unmarked := s.Stored[pathOf("configmaps/a")]
+	s.wait(6)
+	since := s.now
+	s.wait(2)
+	s.undoCreation("configmaps/a")
+	if got := s.readDeletions().Accidents(history.Filter{}).Accidents; len(got) > 0 {
+		t.Errorf("the list has %+v", got)
+	}
+	l := s.read()
+	if repeated, err := l.Select("", history.Filter{Since: 1}, since); err != nil || len(repeated.Lives) > 0 {
+		t.Errorf("a later period takes the undo back: %+v, %v", repeated, err)
+	}
+	selected, err := l.Select(l.Actions(history.Filter{})[0].ID, history.Filter{}, time.Time{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if choice, err := l.Choose(s.Context(), selected.Deletions); err != nil || len(choice.Values) != 1 || string(choice.Values[0].Value) != unmarked {
+		t.Errorf("the undo of the undo brings back %+v, %v", choice, err)
+	}
+}
+
+func TestSomebodyElsesDependentIsNotTheActions(t *testing.T) {
+	s := newStory(t)
+	s.write("one", "", "configmaps/parent")
+	id := s.read().Actions(history.Filter{})[0].ID
+	s.write("two", `"ownerReferences": [{"kind": "Thing", "name": "parent", "uid": "1"}],`, "secrets/bobs")
+	if selected, err := s.read().Select(id, history.Filter{}, time.Time{}); err != nil || selected.Lives[0].Foreign == nil {
+		t.Errorf("got %+v, %v", selected, err)
+	}
+}
+
+func TestAPeriodNamesWhatAControllerHasNotCreatedAgain(t *testing.T) {
+	s := newStory(t)
+	s.write("operator", owned, "secrets/child", "pods/usual")
+	s.Delete(pathOf("secrets/child"), pathOf("pods/usual"))
+	selected, err := s.read().Select("", history.Filter{Since: 1}, time.Time{})
+	if err != nil || len(selected.Unreturned) != 1 || selected.Unreturned[0].Name != "child" {
+		t.Errorf("got %+v, %v", selected, err)
+	}
+}
+
+func TestTheMarkOfAnUndoThatHasFailedHidesNoAccident(t *testing.T) {
+	s := newStory(t)
+	s.write("one", "", "configmaps/a")
+	s.markUndone("configmaps/a")
+	s.PutValue(pathOf("configmaps/a"), strings.Replace(s.Stored[pathOf("configmaps/a")], `"a": "1"`, `"a": "edited"`, 1))
+	s.Delete(pathOf("configmaps/a"))
+	choice, err := s.readDeletions().Choose(s.Context(), history.Filter{})
+	if err != nil || len(choice.Values) != 1 || !strings.Contains(string(choice.Values[0].Value), "edited") {
+		t.Errorf("got %+v, %v", choice, err)
+	}
+}
+
+func TestOnlyTheNextActionOfAClientMayBeTheSameCommand(t *testing.T) {
+	s := newStory(t)
+	for _, name := range []string{"configmaps/a", "configmaps/b", "configmaps/c"} {
+		s.write("one", "", name)
+		s.wait(4)
+	}
+	l := s.read()
+	selected, err := l.Select(l.Actions(history.Filter{})[0].ID, history.Filter{}, time.Time{})
+	if err != nil || len(selected.Neighbors) != 1 || selected.Neighbors[0].Created[0].Name != "b" {
+		t.Errorf("got %+v, %v", selected, err)
 	}
 }

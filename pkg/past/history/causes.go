@@ -24,12 +24,19 @@ const (
 
 // understand finds the cause of each deletion, and what its key has now.
 func (l *Log) understand(ctx context.Context) error {
+	if err := l.findUndone(ctx); err != nil {
+		return err
+	}
 	if err := l.findReleases(ctx); err != nil {
 		return err
 	}
 	slices.SortFunc(l.deletions, func(a, b *deletion) int { return cmp.Or(cmp.Compare(a.began, b.began), cmp.Compare(a.key, b.key)) })
 	l.link()
 	for _, d := range l.deletions {
+		if d.undone && d.parent == nil { // it is no accident, but it is a write that can be undone
+			d.routine = d.routine || !l.in.Writes
+			continue
+		}
 		uninstalled := d.whole > 0 && d.is("jobs") // without a finished Job, the release's next upgrade would run it again
 		if d.parent == nil && !uninstalled {
 			expired := d.began > l.To && d.expires()
@@ -146,7 +153,7 @@ func (l *Log) link() {
 				adopt(slices.DeleteFunc(slices.Clone(byName[owner]), func(p *deletion) bool { return p.meta != nil || p.value.Key == "" }), true)
 			}
 		}
-		adopt(byName[d.service()], true)
+		adopt(byName[d.unnamedOwner()], true)
 		places := d.places()
 		adopt(byName[places[0]], false)
 		for _, p := range byName[places[1]] {
@@ -166,15 +173,22 @@ func (d *deletion) causes(other *deletion) bool {
 	return existed && root != other && root.began <= other.began
 }
 
-// service returns the Service with which the API server deletes an object that has no owner reference.
-func (d *deletion) service() registry.Object {
+// unnamedOwner returns the object with which Kubernetes deletes this one, although no owner reference says so. It may be zero.
+func (d *deletion) unnamedOwner() registry.Object {
 	switch {
+	case d.isToken():
+		return registry.Object{Resource: "serviceaccounts", Namespace: d.Namespace, Name: d.meta.Annotations[corev1.ServiceAccountNameKey]}
 	case d.is("endpoints"):
 		return registry.Object{Resource: "services", Namespace: d.Namespace, Name: d.Name}
 	case d.is("ipaddresses"):
 		return registry.Object{Resource: "services", Namespace: d.field("spec", "parentRef", "namespace"), Name: d.field("spec", "parentRef", "name")}
 	}
 	return registry.Object{}
+}
+
+// isToken reports whether the object is a Secret with the token of a ServiceAccount.
+func (d *deletion) isToken() bool {
+	return d.is("secrets") && d.meta != nil && d.meta.Annotations[corev1.ServiceAccountUIDKey] != ""
 }
 
 // field returns a text of the object, or "".

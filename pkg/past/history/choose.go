@@ -149,7 +149,7 @@ func (c *Choice) take(members []*deletion, tops map[*deletion]bool) {
 	for _, d := range members {
 		revision := max(d.revision(), l.From)
 		c.First, c.Last, c.Revisions[d.key] = min(c.First, revision), max(c.Last, revision), revision
-		if tops[d] || d.is("endpoints") {
+		if tops[d] || d.is("endpoints") || d.isToken() {
 			c.Roots = append(c.Roots, d.Object)
 		}
 		if d.now == going {

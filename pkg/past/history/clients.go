@@ -95,6 +95,8 @@ func (w *Write) isReaction() bool {
 	d := w.asDeletion()
 	switch {
 	case past.IsSystemClient(w.Client):
+		return !w.takesEndpoints()
+	case w.Client == "" && d.is("endpoints") && w.isOnlyBySystem(d):
 		return true
 	case w.Verb == Changed:
 		return metav1.GetControllerOf(w.meta) != nil && slices.ContainsFunc(w.meta.ManagedFields, func(e metav1.ManagedFieldsEntry) bool {
@@ -108,6 +110,17 @@ func (w *Write) isReaction() bool {
 		return w.meta.Annotations["pv.kubernetes.io/provisioned-by"] != "" && w.Client != apiwrite.FieldManager
 	}
 	return d.isHousekeeping()
+}
+
+// takesEndpoints reports whether Kubernetes has overwritten Endpoints that somebody else had written, because their Service has got
+// a selector. It doesn't write them back when the selector is removed.
+func (w *Write) takesEndpoints() bool {
+	if w.Verb != Changed || !w.asDeletion().is("endpoints") || !past.IsSystemClient(w.Client) {
+		return false
+	}
+	before, err := registry.Metadata(w.Before.Value)
+	return err == nil && len(before.ManagedFields) > 0 &&
+		!slices.ContainsFunc(before.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return past.IsSystemClient(e.Manager) })
 }
 
 // dropSpentHooks drops the creations of the hooks that Helm has deleted after their work.

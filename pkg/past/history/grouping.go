@@ -35,8 +35,9 @@ type action struct {
 	homes   map[string]bool // the namespaces that it has written to
 	release release         // of a Helm operation
 	// ends is the revision at which Helm has removed the last record of an uninstall, or 0.
-	ends     int64
-	reverses *action // the one that an undo takes back
+	ends       int64
+	uninstalls bool    // Helm has marked the release's record for that
+	reverses   *action // the one that an undo takes back
 }
 
 func (a *action) last() *Write { return a.writes[len(a.writes)-1] }
@@ -49,6 +50,7 @@ func (a *action) hasCreated(key string) bool { return a.created[key] }
 type actor struct {
 	client    string
 	deletes   bool
+	creates   bool
 	encrypted bool
 }
 
@@ -86,7 +88,8 @@ func (g *grouping) add(w *Write) {
 		g.move(a, w)
 		return
 	}
-	who := actor{client: w.Client, deletes: w.Verb == Deleted, encrypted: w.meta == nil && w.Verb != Deleted}
+	who := actor{client: w.Client, deletes: w.Verb == Deleted && w.Client == "", encrypted: w.meta == nil && w.Verb != Deleted}
+	who.creates = w.Client == "" && w.Verb == Created && !who.encrypted // kubectl scale shows no client either
 	a := g.latest[who]
 	switch {
 	case !g.continues(a, w):
@@ -169,7 +172,7 @@ func (g *grouping) takeLeading(a *action, w *Write) {
 	}
 	undone := g.actionOf[g.previous[w.Key]]
 	g.move(a, slices.DeleteFunc(slices.Clone(deletions.writes), func(deleted *Write) bool {
-		return undone == nil || !undone.hasCreated(deleted.Key)
+		return undone == nil || !undone.hasCreated(deleted.Key) || deleted.deletion.meta != nil
 	})...)
 }
 
@@ -237,7 +240,9 @@ func (w *Write) reapplies(before *Write) bool {
 func (g *grouping) cause(w *Write) *action {
 	var candidates []*action
 	switch before := g.previous[w.Key]; {
-	case w.Verb == Deleted && before != nil && g.actionOf[before].hasCreated(w.Key):
+	case w.Verb == Deleted && w.Client != "":
+		return nil
+	case w.Verb == Deleted && w.deletion.meta == nil && before != nil && g.actionOf[before].hasCreated(w.Key): // encryption hides an undo's mark
 		if undo := g.latest[actor{client: apiwrite.FieldManager}]; undo != nil && undo.keys[w.Key] == nil {
 			pause := actionPause
 			if undo.reverses == g.actionOf[before] {
@@ -247,6 +252,8 @@ func (g *grouping) cause(w *Write) *action {
 				return undo
 			}
 		}
+	case w.takesEndpoints():
+		return g.actionOf[g.previous[strings.Replace(w.Key, "/services/endpoints/", "/services/specs/", 1)]]
 	case w.reapplies(before) && g.follows(g.actionOf[before], w, actionPause):
 		return g.actionOf[before]
 	case w.Verb != Deleted && w.meta == nil:
@@ -288,7 +295,8 @@ func (g *grouping) helmOperation(w *Write) *action {
 	if a.client == "" && strings.Contains(w.Client, "helm") { // its records are encrypted
 		a.client = w.Client
 	}
-	mayBeHelm := w.Client == "" && a.keys[w.Key] == nil && !w.scales() // and not somebody who steps in while Helm waits
+	again := a.keys[w.Key] != nil && (!a.uninstalls || w.Verb != Deleted)
+	mayBeHelm := w.Client == "" && !again && !w.scales() // and not somebody who steps in while Helm waits
 	if mayBeHelm || strings.EqualFold(a.client, w.Client) {
 		return a
 	}
@@ -324,11 +332,13 @@ func (g *grouping) helmRecord(of release, w *Write) *action {
 	if w.meta != nil {
 		status = w.meta.Labels["status"]
 	}
-	uninstalls := a != nil && uninstalling(a.writes[0].meta)
+	uninstalls, marks := a != nil && a.uninstalls, w.Verb == Changed && status == "uninstalling"
 	switch {
-	case w.Verb == Created, w.Verb == Changed && status == "uninstalling" && !uninstalls:
+	case marks && !uninstalls && g.follows(a, w, helmPause): // the installation has not ended, and Helm takes it back
+		a.uninstalls = true
+	case w.Verb == Created, marks && !uninstalls:
 		a = g.begin(strings.ToLower(w.Client))
-		a.release, g.running[of] = of, a
+		a.release, a.uninstalls, g.running[of] = of, marks, a
 		if before := g.latest[actor{client: a.client}]; a.client != "" && g.follows(before, w, actionPause) { // its CRDs and its namespace
 			g.move(a, before.writes...)
 		}

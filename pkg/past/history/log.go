@@ -48,6 +48,8 @@ type deletion struct {
 	also         *deletion // its definition, if the parent is its namespace
 	owned        bool      // the parent is not its namespace or its definition
 	routine      bool      // Kubernetes or a controller has cleaned it up
+	undoMark     string    // see findUndone
+	undone       bool      // an undo has deleted it
 	older        bool      // it is encrypted, and its last write is skipped
 	now          presence
 	successor    past.KeyValue // the object that has replaced it

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 )
 
 // readValues reads objects, each at its own revision. One that didn't exist then was created while its namespace or its
@@ -65,6 +66,7 @@ func (l *Log) keep(d *deletion, kv past.KeyValue) error {
 	d.value = kv
 	d.meta, _ = registry.Metadata(kv.Value) // nil if it is encrypted
 	if d.meta != nil {
+		d.undoMark = apiwrite.UndoMark(d.meta.ManagedFields)
 		d.meta.ManagedFields = nil // the largest part, and not needed
 		if d.meta.DeletionTimestamp != nil {
 			d.began = l.From // or earlier

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 )
 
 // Verb says what a write has done.
@@ -198,6 +199,9 @@ func (w *Write) describe() bool {
 	}
 	switch {
 	case w.Verb == Deleted:
+		if w.deletion.undone {
+			w.Client = apiwrite.FieldManager
+		}
 		return true
 	case after == nil || w.Verb == Changed && before == nil:
 		w.meta = nil
@@ -216,7 +220,7 @@ func (w *Write) changesContent(before, after *metav1.PartialObjectMetadata) bool
 	if counts && before.Generation == after.Generation {                   // only the metadata or the status differs, which is quick to see
 		return !maps.Equal(before.Labels, after.Labels) || !maps.Equal(withoutCounters(before.Annotations), withoutCounters(after.Annotations))
 	}
-	return !sameContent(w.Before, w.After)
+	return !SameContent(w.Before, w.After)
 }
 
 func withoutCounters(annotations map[string]string) map[string]string {
@@ -227,7 +231,8 @@ func withoutCounters(annotations map[string]string) map[string]string {
 	return annotations
 }
 
-func sameContent(a, b past.KeyValue) bool {
+// SameContent reports whether two values differ at most in what [past.Content] leaves out. Values that can't be decoded differ.
+func SameContent(a, b past.KeyValue) bool {
 	first, firstErr := registry.Decode(a.Value)
 	second, secondErr := registry.Decode(b.Value)
 	return firstErr == nil && secondErr == nil && reflect.DeepEqual(past.Content(first), past.Content(second))

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/metadata"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
@@ -35,6 +36,9 @@ const (
 type Cluster struct {
 	// Resource returns the client for a kind. If the kind has no version, it is the preferred one.
 	Resource func(kind schema.GroupVersionKind, namespace string) (dynamic.ResourceInterface, error)
+	// Types returns the preferred versions of those that are served, and Names lists their objects without the content.
+	Types func() ([]*metav1.APIResourceList, error)
+	Names metadata.Interface
 
 	mu      sync.Mutex
 	clients map[place]dynamic.ResourceInterface

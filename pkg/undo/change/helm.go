@@ -19,6 +19,12 @@ func (s *Step) isRecord() bool {
 	return version > 0
 }
 
+// IsRunningRelease reports whether the step deletes the record of a Helm operation that has not ended.
+func (s *Step) IsRunningRelease() bool {
+	now, err := registry.Metadata(s.now)
+	return err == nil && s.isRecord() && s.Verb == Delete && s.Acts() && strings.HasPrefix(now.Labels["status"], "pending-")
+}
+
 // holdRecords leaves all of a Helm release's records as they are, if one of them is left, or if one of its objects was refused.
 // Helm would otherwise find two deployed versions, or none. missing has an object for each release that is not back whole.
 func holdRecords(steps []*Step, missing map[string]registry.Object) {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // mostRehearsals is how many updates are tried in a dry run before a question. The others of their kind usually fare the same.
@@ -49,7 +48,7 @@ func (c *Cluster) Plan(ctx context.Context, steps []Step, o PlanOptions) ([]Step
 			s.Done = !apiwrite.OwesFields(d.now, wanted)
 		}
 		if d.update != nil {
-			s.Risk = RiskOfUpdate(d.now, d.update)
+			s.Risk, s.LostClaim = c.RiskOfUpdate(ctx, d.now, d.update)
 		}
 		if d.update == nil || s.stale {
 			return nil
@@ -64,6 +63,9 @@ func (c *Cluster) Plan(ctx context.Context, steps []Step, o PlanOptions) ([]Step
 	}
 	steps = slices.DeleteFunc(steps, func(s Step) bool { return s.Done })
 	all := pointers(steps)
+	if err := c.holdForOthers(ctx, all, all); err != nil {
+		return nil, err
+	}
 	holdRecords(all, nil)
 	holdHolders(all)
 	return steps, c.findRisks(ctx, where(all, func(s *Step) bool { return s.Acts() && s.Verb != Update && !s.orphans }))
@@ -108,18 +110,4 @@ func (c *Cluster) acceptedPart(ctx context.Context, s *Step, d decision) (part A
 	})
 	part.answer = answer
 	return part, first, err
-}
-
-// holdHolders leaves a namespace or a definition if an object in it is left.
-func holdHolders(steps []*Step) {
-	left := map[registry.Object]*Step{}
-	for _, s := range where(steps, func(s *Step) bool { return s.Reason.Code != 0 && s.Reason.Code != reason.BeingDeleted }) {
-		left[registry.Object{Resource: "namespaces", Name: s.Namespace}] = s
-		left[registry.Object{Group: "apiextensions.k8s.io", Resource: definitionType, Name: s.Resource + "." + s.Group}] = s
-	}
-	for _, s := range steps {
-		if inside := left[s.Object.Object]; inside != nil && s.Verb == Delete && s.Acts() {
-			s.block(reason.HoldsOthers, inside.String())
-		}
-	}
 }

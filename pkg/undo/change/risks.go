@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -28,23 +29,70 @@ func (s *Step) holdsData() bool {
 	return s.is("persistentvolumeclaims", "persistentvolumes", "namespaces") || s.Resource == definitionType
 }
 
-// RiskOfUpdate returns the data that the update of an object destroys, or "".
-func RiskOfUpdate(now, update *unstructured.Unstructured) string {
+// RiskOfUpdate returns the data that the update of an object destroys, or "". If it lets a StatefulSet replace a deleted claim with
+// an empty one, lost is that claim.
+func (c *Cluster) RiskOfUpdate(ctx context.Context, now, update *unstructured.Unstructured) (risk string, lost registry.Object) {
 	switch now.GetKind() {
 	case "StatefulSet":
-		before, _, _ := unstructured.NestedInt64(now.Object, "spec", "replicas")
-		after, _, _ := unstructured.NestedInt64(update.Object, "spec", "replicas")
-		if after < before && deletesClaims(update, "whenScaled") {
-			return "the claims of the Pods that it scales away"
+		before, after := ordinalsOf(now), ordinalsOf(update)
+		if len(before.outside(after)) > 0 && deletesClaims(update, "whenScaled") {
+			return "the claims of the Pods that it scales away", lost
+		}
+		if !deletesClaims(now, "whenScaled") {
+			break
+		}
+		for _, ordinal := range after.outside(before) {
+			if lost = c.missingClaim(ctx, now, ordinal); lost.Name != "" {
+				return "the link to the volume of the deleted claim " + lost.Name, lost
+			}
 		}
 	case "CustomResourceDefinition":
 		before, _, _ := unstructured.NestedSlice(now.Object, "spec", "versions")
 		after, _, _ := unstructured.NestedSlice(update.Object, "spec", "versions")
 		if !reflect.DeepEqual(before, after) {
-			return "the fields of its custom resources that the earlier schema lacks"
+			return "the fields of its custom resources that the earlier schema lacks", lost
 		}
 	}
-	return ""
+	return "", lost
+}
+
+// mostPods is more than a cluster can run. A mistyped number of replicas may be far higher.
+const mostPods = 1 << 18
+
+// ordinals are the numbers of a StatefulSet's Pods, from start up to but without end.
+type ordinals struct{ start, end int64 }
+
+func ordinalsOf(set *unstructured.Unstructured) ordinals {
+	start, _, _ := unstructured.NestedInt64(set.Object, "spec", "ordinals", "start")
+	replicas, _, _ := unstructured.NestedInt64(set.Object, "spec", "replicas")
+	return ordinals{start, start + min(replicas, mostPods)}
+}
+
+// outside returns those of the ordinals that some others lack.
+func (o ordinals) outside(others ordinals) (found []int64) {
+	for ordinal := o.start; ordinal < o.end; ordinal++ {
+		if ordinal < others.start || ordinal >= others.end {
+			found = append(found, ordinal)
+		}
+	}
+	return found
+}
+
+// missingClaim returns a claim of one of a StatefulSet's Pods that can't be found, or is being deleted. It is zero if there is none.
+func (c *Cluster) missingClaim(ctx context.Context, set *unstructured.Unstructured, ordinal int64) registry.Object {
+	var typed appsv1.StatefulSet
+	if runtime.DefaultUnstructuredConverter.FromUnstructured(set.Object, &typed) != nil {
+		return registry.Object{}
+	}
+	for _, template := range typed.Spec.VolumeClaimTemplates {
+		claim := Step{kind: corev1.SchemeGroupVersion.WithKind("PersistentVolumeClaim")}
+		claim.Resource, claim.Namespace, claim.Name = "persistentvolumeclaims", typed.Namespace, fmt.Sprint(template.Name, "-", typed.Name, "-", ordinal)
+		_ = c.get(ctx, &claim) // a claim that can't be read needs the consent too
+		if found, err := registry.Metadata(claim.now); err != nil || found.DeletionTimestamp != nil {
+			return claim.Object.Object
+		}
+	}
+	return registry.Object{}
 }
 
 // deletesClaims reports whether a StatefulSet's claims are deleted on an occasion: whenScaled or whenDeleted.

@@ -29,7 +29,7 @@ const (
 	workloads                    // other updates
 	customResources              // their deletions, while their operators still run
 	deletions                    // other deletions
-	guards                       // updates of webhooks and policies, which may need all the rest
+	guards                       // updates of webhooks, policies and Endpoints, which may need all the rest
 	newRecords                   // the deletion of Helm's records
 	oldRecords                   // their updates
 	holders                      // deletions of what holds data, or gives the user's own rights
@@ -87,7 +87,7 @@ func (r *Runner) phaseOf(s *Step) phase {
 		return customResources
 	case deletes:
 		return deletions
-	case isGuard:
+	case isGuard, s.is("endpoints"):
 		return guards
 	case limits, grants, s.holdsData(), s.is("configmaps", "secrets", "serviceaccounts"):
 		return settings
@@ -111,6 +111,10 @@ func (r *Runner) Run(ctx context.Context, missing map[string]registry.Object) er
 		s.Reason = reason.Reason{}
 	}
 	for _, next := range []phase{newRecords, oldRecords, holders} {
+		due := where(r.planned, func(s *Step) bool { return r.phaseOf(s) == next })
+		if err := r.cluster.holdForOthers(ctx, due, pointers(r.steps)); err != nil { // somebody may have added to them since the plan
+			return err
+		}
 		holdRecords(pointers(r.steps), missing)
 		holdHolders(pointers(r.steps))
 		if err := r.runPhases(ctx, next, next); err != nil {
@@ -148,7 +152,7 @@ func (r *Runner) carryOut(ctx context.Context, s *Step) error {
 			}
 		}
 		d := s.decide()
-		if s.Verb == Replace && s.sent && d.now == nil { // the last try has deleted it
+		if s.Verb == Replace && s.asked && d.now == nil { // the last try has deleted it
 			return r.create(ctx, s)
 		}
 		if d.now == nil || s.Reason.Code != 0 {
@@ -224,12 +228,18 @@ func (s *Step) giveBack(ctx context.Context, client dynamic.ResourceInterface, n
 }
 
 // remove deletes the object as it was read. For [Replace] it then creates the earlier one.
-func (r *Runner) remove(ctx context.Context, client dynamic.ResourceInterface, s *Step, now *unstructured.Unstructured) error {
+func (r *Runner) remove(ctx context.Context, client dynamic.ResourceInterface, s *Step, now *unstructured.Unstructured) (err error) {
 	policy := metav1.DeletePropagationBackground
 	if s.orphans {
 		policy = metav1.DeletePropagationOrphan
 	}
-	err := client.Delete(ctx, s.Name, metav1.DeleteOptions{
+	if s.Verb == Delete {
+		if now, err = apiwrite.MarkUndone(ctx, client, now); err != nil {
+			return err
+		}
+	}
+	s.asked = true
+	err = client.Delete(ctx, s.Name, metav1.DeleteOptions{
 		Preconditions:     &metav1.Preconditions{UID: new(now.GetUID()), ResourceVersion: new(now.GetResourceVersion())},
 		PropagationPolicy: &policy,
 	})
@@ -259,7 +269,7 @@ func (r *Runner) create(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	s.Reason, s.Done = reason.Reason{}, true
+	s.Reason, s.Done, s.sent = reason.Reason{}, true, true
 	return s.giveBack(ctx, client, made)
 }
 

@@ -18,22 +18,26 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 	dynamicfake "k8s.io/client-go/dynamic/fake"
+	metadatafake "k8s.io/client-go/metadata/fake"
 	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
 
 // site is an API server's objects, and what an action has done to them.
 type site struct {
 	*testing.T
-	client *dynamicfake.FakeDynamicClient
-	steps  []Step
-	mu     sync.Mutex // steps run side by side
-	writes []string   // the requests that have changed something, such as "delete web"
-	refuse func(verb, name string) error
+	client  *dynamicfake.FakeDynamicClient
+	names   *metadatafake.FakeMetadataClient // shows the ConfigMaps of client
+	steps   []Step
+	planned func()     // is called between the plan and the run; may be nil
+	mu      sync.Mutex // steps run side by side
+	writes  []string   // the requests that have changed something, such as "delete web"
+	refuse  func(verb, name string) error
 }
 
 func resourceFor(kind string) schema.GroupVersionResource {
@@ -47,6 +51,15 @@ func newSite(t *testing.T) *site {
 		lists[resourceFor(kind)] = kind + "List"
 	}
 	s := &site{T: t, client: dynamicfake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), lists)}
+	s.names = metadatafake.NewSimpleMetadataClient(metadatafake.NewTestScheme())
+	s.names.PrependReactor("list", "configmaps", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		all, err := s.client.Resource(action.GetResource()).Namespace(action.GetNamespace()).List(t.Context(), metav1.ListOptions{})
+		names := &metav1.List{}
+		for _, o := range all.Items {
+			names.Items = append(names.Items, runtime.RawExtension{Object: meta.AsPartialObjectMetadata(&o)})
+		}
+		return true, names, err
+	})
 	s.refuse = func(string, string) error { return nil }
 	s.client.PrependReactor("*", "*", func(action clienttesting.Action) (bool, runtime.Object, error) {
 		name, dryRun := "", false
@@ -56,6 +69,9 @@ func newSite(t *testing.T) *site {
 		case clienttesting.CreateActionImpl:
 			name = a.Object.(metav1.Object).GetName()
 		case clienttesting.UpdateActionImpl:
+			if apiwrite.UndoMark(a.Object.(metav1.Object).GetManagedFields()) != "" {
+				return false, nil, nil
+			}
 			name, dryRun = a.Object.(metav1.Object).GetName(), len(a.UpdateOptions.DryRun) > 0
 		default:
 			return false, nil, nil
@@ -130,10 +146,16 @@ func (s *site) undo(o RunOptions, between func()) map[string]reason.Code {
 		}
 		return s.client.Resource(resourceFor(kind.Kind)).Namespace(namespace), nil
 	}}
+	c.Names, c.Types = s.names, func() ([]*metav1.APIResourceList, error) {
+		return []*metav1.APIResourceList{{GroupVersion: "v1", APIResources: []metav1.APIResource{{Name: "configmaps", Namespaced: true, Verbs: []string{"list", "delete"}}}}}, nil
+	}
 	s.writes = nil
 	steps, err := c.Plan(s.Context(), s.steps, PlanOptions{})
 	if err != nil || len(s.writes) > 0 {
 		s.Fatalf("the plan has written %q: %v", s.writes, err)
+	}
+	if s.planned != nil {
+		s.planned()
 	}
 	r := NewRunner(c, steps, o)
 	err = r.Run(s.Context(), nil)

@@ -31,10 +31,12 @@ func KeepState(now, wanted *unstructured.Unstructured, replaced bool) (leftOut [
 		leftOut = keepField(now, wanted, "volumeName")
 	case "v1 PersistentVolume": // a volume that names a deleted claim is released, and may lose its disk
 		phase, _, _ := unstructured.NestedString(now.Object, "status", "phase")
-		if policy, _, _ := unstructured.NestedString(wanted.Object, "spec", reclaimPolicy); policy != "Retain" && (phase == "Released" || phase == "Failed") {
-			leftOut = keepField(now, wanted, reclaimPolicy) // it would lose its disk at once
+		claimed, _, _ := unstructured.NestedString(wanted.Object, "spec", "claimRef", "uid")
+		unclaimed := phase == "Released" || phase == "Failed" || phase == "Available" && claimed != ""
+		if policy, _, _ := unstructured.NestedString(wanted.Object, "spec", reclaimPolicy); policy != "Retain" && unclaimed {
+			leftOut = keepField(now, wanted, reclaimPolicy) // only this has saved its disk
 		}
-		if !replaced && phase != "Bound" {
+		if !replaced && phase != "Bound" && claimed == "" {
 			break
 		}
 		keepAnnotations(now, wanted, func(name string) bool { return strings.HasPrefix(name, "pv.kubernetes.io/") })

@@ -41,6 +41,8 @@ type Step struct {
 	Reason reason.Reason `json:"reason,omitzero"`
 	// Risk names the data that the object's deletion may destroy. Such a step needs a consent of its own.
 	Risk string `json:"risk,omitempty"`
+	// LostClaim is a deleted claim whose name the step would give to a new, empty one. It is zero if there is none.
+	LostClaim registry.Object `json:"lostClaim,omitzero"`
 	// Doubt is what the API server has answered to a dry run, if that has failed. Another step may remove the cause.
 	Doubt    string `json:"doubt,omitempty"`
 	Revision int64  `json:"revision"` // at which the object was as it is wanted
@@ -59,6 +61,7 @@ type Step struct {
 	orphans  bool             // older objects belong to it, so its replacement keeps what it owns
 	removed  removed
 	release  string // the Helm release that has installed it, as NAMESPACE/NAME
+	asked    bool   // its deletion was requested, perhaps without an answer
 	sent     bool   // one of our requests may have changed the object
 }
 
@@ -271,8 +274,10 @@ func (s *Step) decideDeletion(now *unstructured.Unstructured) bool {
 
 // editor returns a client, other than Kubernetes itself, that has written the object since the action. It is empty if there is none.
 func (s *Step) editor(made, now *unstructured.Unstructured) string {
-	if n := len(s.later); n > 0 {
-		return cmp.Or(s.later[n-1].Client, unknownClient)
+	for i, w := range slices.Backward(s.later) {
+		if w.Client != apiwrite.FieldManager || i == 0 {
+			return cmp.Or(w.Client, unknownClient)
+		}
 	}
 	editors := past.Editors(made.GetManagedFields(), now.GetManagedFields())
 	if i := slices.IndexFunc(editors, func(e metav1.ManagedFieldsEntry) bool {

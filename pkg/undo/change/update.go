@@ -23,6 +23,9 @@ func (s *Step) decideUpdate(now *unstructured.Unstructured) *unstructured.Unstru
 	made, _ := registry.Decode(s.made)
 	present := past.Content(now)
 	merged, conflicts := takeBack(past.Content(wanted), past.Content(made), present)
+	if s.is("persistentvolumes") { // KeepState decides about the claim
+		conflicts = slices.DeleteFunc(conflicts, func(path string) bool { return strings.HasPrefix(path, ".spec.claimRef.") })
+	}
 	if len(conflicts) > 0 {
 		s.Reason = reason.Of(reason.ChangedLater, s.editorOf(conflicts[0]), conflicts[0])
 		return nil

@@ -103,3 +103,29 @@ func TestWhatHelmKeepsNeedsConsent(t *testing.T) {
 	s.did("Secret/key", "", `{metadata: {annotations: {helm.sh/resource-policy: keep}}}`)
 	s.want(s.undo(RunOptions{}, nil), map[string]reason.Code{"key": reason.NeedsConsent})
 }
+
+func TestOtherOrdinalsNeedConsentIfTheyDeleteClaims(t *testing.T) {
+	const set = `{spec: {replicas: 2, ordinals: {start: %d}, persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}}}`
+	s := newSite(t)
+	s.did("StatefulSet/up", fmt.Sprintf(set, 5), fmt.Sprintf(set, 0))
+	s.did("StatefulSet/down", fmt.Sprintf(set, 0), fmt.Sprintf(set, 1))
+	s.want(s.undo(RunOptions{}, nil), map[string]reason.Code{"up": reason.NeedsConsent, "down": reason.NeedsConsent})
+}
+
+func TestScalingUpWaitsForTheClaimsThatScalingDownHasDeleted(t *testing.T) {
+	const set = `{spec: {replicas: %d, persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}, volumeClaimTemplates: [{metadata: {name: data}}]}}`
+	s := newSite(t)
+	s.did("StatefulSet/db", fmt.Sprintf(set, 3), fmt.Sprintf(set, 1))
+	for _, claim := range []string{"data-db-1", "data-db-2"} {
+		s.want(s.undo(RunOptions{}, nil), map[string]reason.Code{"db": reason.NeedsConsent})
+		s.put(s.object("PersistentVolumeClaim/"+claim, `{}`))
+	}
+	s.want(s.undo(RunOptions{}, nil), nil, "update db")
+}
+
+func TestARescuedVolumeKeepsItsDisk(t *testing.T) {
+	s := newSite(t)
+	s.did("PersistentVolume/disk", `{spec: {persistentVolumeReclaimPolicy: Delete, claimRef: {name: data, uid: deleted}}}`,
+		`{spec: {persistentVolumeReclaimPolicy: Retain}, status: {phase: Available}}`)
+	s.want(s.undo(RunOptions{}, nil), map[string]reason.Code{"disk": reason.Unchangeable})
+}

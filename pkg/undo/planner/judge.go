@@ -183,11 +183,11 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[ServiceUse]strin
 	}
 	risky := []string{"pods", "services", "endpoints", "endpointslices", "persistentvolumeclaims", "persistentvolumes"}
 	inside := o.Group == "" && slices.Contains(risky, o.Resource)
-	secretOrJob := o.Group == "" && (o.Resource == "secrets" || o.Resource == "jobs")
+	judged := o.Group == "" && slices.Contains([]string{"secrets", "jobs", "nodes"}, o.Resource)
 	switch {
 	case o.Meta == nil && inside:
 		return &Left{Reason: reason.Of(reason.EncryptedRisky)}, nil
-	case o.Meta == nil, !inside && !secretOrJob:
+	case o.Meta == nil, !inside && !judged:
 		return nil, nil
 	}
 	object, err := registry.Decode(o.Lost.Value)
@@ -199,6 +199,8 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[ServiceUse]strin
 		return judgePod(object), nil
 	case "services":
 		return judgeService(object, taken), nil
+	case "nodes":
+		return w.judgeNode(ctx, object)
 	case "jobs":
 		return judgeJob(object, time.Now())
 	case "endpoints":

@@ -219,6 +219,9 @@ func TestLeft(t *testing.T) {
 			ObjectMeta: plantest.MetaOf(namespace, name), Spec: corev1.ServiceSpec{ClusterIPs: []string{ip}, Ports: []corev1.ServicePort{{NodePort: port}}},
 		}
 	}
+	node := func(name string) *corev1.Node {
+		return &corev1.Node{ObjectMeta: plantest.MetaOf("", name), Spec: corev1.NodeSpec{PodCIDRs: []string{"10.244.0.0/24"}}}
+	}
 	front := planner.NewTarget("/registry", "", registry.Object{Resource: "services", Namespace: "shop", Name: "front"})
 	secret := planner.NewTarget("/registry", "", registry.Object{Resource: "secrets", Namespace: "shop", Name: "s"})
 	token := &corev1.Secret{ObjectMeta: plantest.MetaOf("shop", "s")}
@@ -299,6 +302,8 @@ func TestLeft(t *testing.T) {
 			c.Put("services/specs/shop/front", service("shop", "front", "10.96.0.9", 30080))
 		},
 			func(c *plantest.Cluster) { c.Put("services/specs/other/x", service("other", "x", "10.96.0.8", 30080)) }, "its node port 30080 belongs to Service other/x"},
+		"a range of Pod addresses that is taken": {planner.NewTarget("/registry", "", registry.Object{Resource: "nodes", Name: "a"}),
+			func(c *plantest.Cluster) { c.Put("minions/a", node("a")) }, func(c *plantest.Cluster) { c.Put("minions/b", node("b")) }, "its range of Pod addresses 10.244.0.0/24 belongs to Node b"},
 		"services without IPs": {front, func(c *plantest.Cluster) { c.Put("services/specs/shop/front", service("shop", "front", "None", 0)) },
 			func(c *plantest.Cluster) { c.Put("services/specs/other/x", service("other", "x", "None", 0)) }, ""},
 		"a token of an account that is there": {secret, func(c *plantest.Cluster) {

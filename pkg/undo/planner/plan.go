@@ -25,6 +25,8 @@ var ErrTerminating = hint.New("it is still being deleted",
 // Plan is what would be written back. It holds the objects' values in memory, so it can still run if etcd is compacted
 // while the user reviews it.
 type Plan struct {
+	Within string `json:"-"` // the only namespace that a revert has looked at, or ""
+
 	Target    Target     `json:"target"`
 	Revision  int64      `json:"revision,omitempty"`  // revision to restore from; if 0, each object as it was before its deletion
 	DeletedAt *time.Time `json:"deletedAt,omitempty"` // by the API server's clock; nil if unknown

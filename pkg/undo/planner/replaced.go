@@ -21,7 +21,7 @@ import (
 // judgeReplaced is judge for an object whose key has another one now. A claim's data may still be on its old volume.
 func (w *world) judgeReplaced(ctx context.Context, o *Object, now past.KeyValue) (*Left, error) {
 	left := o.CompareWithSuccessor(now, w.target.Object == o.Object)
-	if left.Reason.Code == reason.ExistsAgain && !w.target.Cancels && o.awaitsStatus(now) {
+	if left.Reason.Code == reason.ExistsAgain && !w.target.Cancels && o.awaitsWriter(now) {
 		return nil, nil
 	}
 	compared := left.Reason.Code == reason.ExistsAgain || left.Reason.Code == reason.Replaced
@@ -50,11 +50,14 @@ func (w *world) judgeReplaced(ctx context.Context, o *Object, now past.KeyValue)
 	return &left, nil
 }
 
-// awaitsStatus reports whether the successor of a custom resource is our copy, which the writer has to finish.
-func (o *Object) awaitsStatus(now past.KeyValue) bool {
+// awaitsWriter reports whether an object's successor is our copy, and still lacks its status or its field managers.
+func (o *Object) awaitsWriter(now past.KeyValue) bool {
 	old, oldErr := registry.Decode(o.Lost.Value)
 	made, madeErr := registry.Decode(now.Value)
-	return errors.Join(oldErr, madeErr) == nil && o.IsCustom() && apiwrite.LacksStatus(made, old)
+	if errors.Join(oldErr, madeErr) != nil || !apiwrite.IsUnfinished(made.GetManagedFields()) {
+		return false
+	}
+	return o.IsCustom() && apiwrite.LacksStatus(made, old) || apiwrite.HasTakenFields(apiwrite.FieldManager, made, old)
 }
 
 func isBound(claim *unstructured.Unstructured) bool {

@@ -17,6 +17,8 @@ import (
 
 // world is what was deleted between two revisions, and what is there now.
 type world struct {
+	podRanges map[string]string // of the existing Nodes, each with the name of its Node; nil until it is needed
+
 	source    past.Source
 	target    Target
 	then, now int64

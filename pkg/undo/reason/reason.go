@@ -58,6 +58,7 @@ const (
 	OwnerStaysDeleted
 	PodRunsOnce
 	AddressTaken
+	PodRangeTaken
 	VolumeGone
 	VolumeTerminating
 	VolumeAwaitsClaim
@@ -117,6 +118,7 @@ const (
 	Unserved
 	ReleaseHeld
 	ReleaseCut
+	ReleaseNewer
 	NotReached
 )
 
@@ -160,6 +162,7 @@ var texts = map[Code]string{
 	OwnerStaysDeleted: "its owner does not come back",
 	PodRunsOnce:       "a Pod with restartPolicy {1} does not start again",
 	AddressTaken:      "its {1} belongs to {2} now",
+	PodRangeTaken:     "its range of Pod addresses {1} belongs to Node {2} now; restart its kubelet to register it again",
 	VolumeGone:        "its volume {1} no longer exists",
 	VolumeTerminating: "its volume {1} is being deleted",
 	VolumeAwaitsClaim: "its volume {1} waits for a new claim of that name",
@@ -210,6 +213,7 @@ var texts = map[Code]string{
 	Unserved:      "its earlier state is stored as {1}, which the API server doesn't serve",
 	ReleaseHeld:   "Helm's records stay as they are because of {1}",
 	ReleaseCut:    "that Helm operation began earlier, and its records go back only as a whole",
+	ReleaseNewer:  "Helm has written {1} since",
 	NotReached:    "the command has ended before that",
 }
 

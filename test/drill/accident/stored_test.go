@@ -59,11 +59,34 @@ func (c *cluster) playStoredForms(t *testing.T) {
 	}
 }
 
+// playUndoneCreation lets an undo delete a namespace, after somebody else has left it.
+func (c *cluster) playUndoneCreation(t *testing.T) {
+	time.Sleep(pause)
+	since := fmt.Sprint(c.advance(t) + 1)
+	c.Kubectl(t, "", "create", "namespace", "new")
+	c.Kubectl(t, "", "create", "deployment", "web", "--image=web", "-n", "new")
+	undo := []string{"undo", "--since", since, "--until", fmt.Sprint(c.advance(t)), "--yes", "--overrule", "data-loss"}
+	c.Kubectl(t, "", "create", "configmap", "bobs", "-n", "new")
+	if out, ok := c.run(t, undo...); ok || !strings.Contains(out, "new/bobs would be deleted with it") {
+		t.Fatal("the undo doesn't spare somebody else's object")
+	}
+	if out, _ := c.run(t, "undelete", "-n", "new"); !strings.Contains(out, "nothing is missing") {
+		t.Error("the list takes the undo for an accident")
+	}
+	c.Kubectl(t, "", "delete", "configmap", "bobs", "-n", "new")
+	if _, ok := c.run(t, undo...); !ok || c.Kubectl(t, "", "get", "namespace", "new", "--ignore-not-found") != "" {
+		t.Error("the empty namespace is not deleted")
+	}
+}
+
 func TestStoredForms(t *testing.T) {
 	if *as != "" {
 		t.Skip("this is about the values in etcd")
 	}
-	eachSeed(t, []uint64{1}, func(uint64) bool { return true }, func(t *testing.T, c *cluster, _ uint64) { c.playStoredForms(t) })
+	eachSeed(t, []uint64{1}, func(uint64) bool { return true }, func(t *testing.T, c *cluster, _ uint64) {
+		c.playStoredForms(t)
+		c.playUndoneCreation(t)
+	})
 }
 
 const (

@@ -1,0 +1,70 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
+)
+
+// checkOutdated returns an error if the running etcd remembers a deleted object that an archive lacks, or has only with older content.
+// That happens when the archive's writer has stopped. A user who has named a moment gets that moment.
+func (u *undeleter) checkOutdated(ctx context.Context) error {
+	if u.running || !u.Spec.NamesArchive() || u.compares() || !u.Until.IsZero() || u.OtherCluster {
+		return nil
+	}
+	end := u.deletions.To
+	later, since := u.choiceAfter(ctx, end)
+	if later == nil {
+		return ctx.Err()
+	}
+	archived := map[string]past.KeyValue{}
+	for _, kv := range u.choice.Values {
+		archived[kv.Key] = kv
+	}
+	now, err := u.Etcd.Newest(ctx, slices.Collect(maps.Keys(later.Revisions)))
+	if err != nil {
+		return err
+	}
+	for _, kv := range later.Values {
+		o, _ := u.Target.Parse(kv.Key)
+		_, exists := now[kv.Key]
+		chosen := later.Revisions[kv.Key] > 0 && !history.IsReplaceable(o)
+		if !chosen || exists || kv.ModRevision <= end || history.SameContent(kv, archived[kv.Key]) {
+			continue
+		}
+		fromEtcd := rerun.Without("--archive", "--archive-name", "--identity")
+		if u.Several && u.Names == nil {
+			fromEtcd = fromEtcd.Set("--since", rerun.From(&since))
+		}
+		return command.WithHints(
+			fmt.Errorf("nothing was changed, because the archive ends at revision %d, and etcd has a newer state of %s", end, planner.DescribeObject(o)),
+			command.Textf("bring back what etcd remembers first: %s", fromEtcd),
+			command.Textf("then run this again for anything older: %s", u.same()))
+	}
+	return nil
+}
+
+// choiceAfter returns what the selection means among the running etcd's deletions after a revision, and the first revision that was
+// read. It is nil if there are none, or if they can't be read.
+func (u *undeleter) choiceAfter(ctx context.Context, end int64) (_ *history.Choice, since int64) {
+	floor, head, err := u.Etcd.Bounds(ctx)
+	if err != nil || head <= end {
+		return nil, 0
+	}
+	in := history.Input{Then: u.Etcd, Now: u.Etcd, Running: true, Prefix: u.Target.Prefix(), Namespace: u.home()}
+	filter := u.filter
+	filter.Since, filter.Until, filter.MaybeSince, filter.MaybeUntil = max(floor, end)+1, 0, 0, 0
+	l, err := history.Read(ctx, in, filter.Since)
+	if err != nil {
+		return nil, 0
+	}
+	later, _ := l.Choose(ctx, filter)
+	return later, filter.Since
+}
