@@ -308,7 +308,7 @@ func (l *Log) findLives(s *Selected, chosen map[*Write]bool, f Filter) {
 		}
 	}
 	if len(s.Lives) > 0 && l.Compacted {
-		start := &Write{Revision: l.From, latest: l.TimeOf(l.From)}
+		start := &Write{Revision: l.From, latest: l.timeOfStart(l.From)}
 		s.Cut = !start.latest.IsZero() && !l.hasPause(start, s.Lives[0].Writes[0], actionPause)
 	}
 }

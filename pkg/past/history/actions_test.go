@@ -484,3 +484,18 @@ func TestOnlyTheNextActionOfAClientMayBeTheSameCommand(t *testing.T) {
 		t.Errorf("got %+v, %v", selected, err)
 	}
 }
+
+// The Lease that shows the present belongs to a control plane node that has only just joined.
+func TestAYoungLeaseDoesNotDateOlderWrites(t *testing.T) {
+	s := newStory(t)
+	s.write("one", "", "configmaps/a")
+	s.wait(20)
+	deleted := s.now
+	s.Delete(pathOf("configmaps/a"))
+	s.wait(20)
+	s.PutValue("leases/kube-system/kube-scheduler",
+		fmt.Sprintf(`{"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "spec": {"renewTime": %q}}`, time.Now().Format(time.RFC3339)))
+	if got := s.read().Actions(history.Filter{})[0].At; !got.Equal(deleted) {
+		t.Errorf("the deletion was at %s, and is dated %s", deleted, got)
+	}
+}

@@ -114,7 +114,7 @@ func (l *Log) timeAround(revision int64) (earliest, latest time.Time) {
 	if exact {
 		next++
 	}
-	earliest = l.TimeOf(min(revision, l.Start()))
+	earliest = l.timeOfStart(revision)
 	if next == 0 {
 		return earliest, latest
 	}
@@ -124,6 +124,16 @@ func (l *Log) timeAround(revision int64) (earliest, latest time.Time) {
 		latest = earlier(latest, later(earliest, before.renewedBy))
 	}
 	return earliest, latest
+}
+
+// timeOfStart returns the time at which the log begins, or that of an earlier revision. It may be zero. The Lease that shows the
+// time may be younger than the log, so the first stamps count too.
+func (l *Log) timeOfStart(revision int64) time.Time {
+	at := l.TimeOf(min(revision, l.Start()))
+	if at.IsZero() || len(l.stamps) == 0 || l.stamps[0].revision < l.Start() {
+		return at
+	}
+	return earlier(at, l.stamps[0].notAfter)
 }
 
 // hasPause reports whether there was a pause of some length between two writes.
