@@ -38,6 +38,7 @@ func TestWhatExistedWhenAPeriodBeganIsFoundWithinAGap(t *testing.T) {
 	h.pass(700)
 	h.started = h.head
 	s := h.open(t, Options{Deletions: true})
+	wantDeleted(t, s) // an earlier search has missed it
 	s.Focus(before)
 	wantDeleted(t, s, "configmaps/shop/brief")
 }

@@ -110,7 +110,12 @@ func (s *Source) Forgotten(after int64, namespaces ...string) (types []string) {
 }
 
 // Focus names the last revision before the caller's period. Gaps are then searched for all objects that existed at it.
-func (s *Source) Focus(revision int64) { s.focus.Store(revision) }
+func (s *Source) Focus(revision int64) {
+	s.focus.Store(revision)
+	for t := range journalsOf(s.all()) {
+		t.journal.searchedTo = min(t.journal.searchedTo, max(revision-1, 0))
+	}
+}
 
 // Gaps returns the types of which an object may be missing, if it was both created and deleted after a revision.
 func (s *Source) Gaps(after int64) (types []string) {
