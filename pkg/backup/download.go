@@ -48,6 +48,9 @@ func (d Download) Open(ctx context.Context, size int64, dir string) (*snapshot.D
 			d.Progress(bytes)
 		}
 	}}, dir)
+	if cause := context.Cause(ctx); err != nil && errors.Is(cause, ErrQuota) { // err only says that the stream was cancelled
+		return nil, nil, cause
+	}
 	if err != nil {
 		return nil, nil, errors.Join(context.Cause(ctx), err)
 	}

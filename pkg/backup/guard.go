@@ -63,7 +63,7 @@ func (a *attempt) newGuard(ctx context.Context, meter *meter) *guard {
 func (g *guard) watch(ctx context.Context) error {
 	poller := &poller{attempt: g.attempt}
 	defer poller.close()
-	for deadline.Sleep(ctx, g.attempt.options.PollEvery) == nil {
+	for last := g.begin; deadline.Sleep(ctx, g.attempt.options.PollEvery) == nil; {
 		if quiet := g.meter.silence(); quiet > g.attempt.options.StallAfter {
 			return fmt.Errorf("%w: no data for %s", ErrStalled, quiet.Round(time.Second))
 		}
@@ -81,6 +81,10 @@ func (g *guard) watch(ctx context.Context) error {
 			g.warnUnwatched(ctx, err)
 			continue
 		}
+		if size+2*(size-last) >= g.quota { // the next poll would come too late
+			g.limit = min(g.limit, size-1)
+		}
+		last = size
 		if err := g.check(size); err != nil {
 			return err
 		}

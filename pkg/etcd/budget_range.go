@@ -34,6 +34,9 @@ func (b *budget) Get(ctx context.Context, r Range) (Batch, error) {
 // GetMany implements [Keys]. It keeps to the [Budget], so a large member may get several transactions.
 func (b *budget) GetMany(ctx context.Context, ranges []Range) ([]Batch, error) {
 	status, values := b.rangeStatus(ctx), int64(0)
+	if !b.lifted.Load() {
+		status.DBSizeInUse = status.mostAnswered(ranges)
+	}
 	for _, r := range ranges {
 		if status.isCostly(r.KeysOnly) {
 			values += r.decoded()
@@ -47,6 +50,20 @@ func (b *budget) GetMany(ctx context.Context, ranges []Range) ([]Batch, error) {
 		return nil, err
 	}
 	return b.getCounted(ctx, ranges, counted)
+}
+
+// mostAnswered returns the size by which a transaction is judged. A member decodes each range by itself, so one that asks for a
+// key many times can be far larger than the database. Several transactions may be under way, so those count four times.
+func (s Status) mostAnswered(ranges []Range) int64 {
+	times, most := map[string]int64{}, int64(0)
+	for _, r := range ranges {
+		times[r.From]++
+		most = max(most, times[r.From])
+	}
+	if most <= 2 {
+		return s.DBSizeInUse
+	}
+	return 4 * most * s.DBSizeInUse
 }
 
 // count returns batches that have only a Count, which is at least the number of keys in each range.

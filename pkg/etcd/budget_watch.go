@@ -98,17 +98,11 @@ func (b *budget) measureHistory(ctx context.Context, from, head int64) error {
 	earlier := &b.measured
 	earlier.Lock()
 	defer earlier.Unlock()
-	var later atomic.Int64 // the bytes that are written meanwhile
-	var watching sync.WaitGroup
-	defer watching.Wait()
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(errMeasured)
-	watching.Go(func() {
-		_ = b.AllChanges(ctx, head+1, math.MaxInt64, func(e Event) { later.Add(e.size()) }) // the steps fail as well
-	})
+	later, stop := CountLater(ctx, b.AllChanges, head)
+	defer stop()
 	known := stretch{first: head + 1, last: head}
 	for {
-		room := Status{}.Room(2 * (known.bytes + later.Load())) // the member still has the garbage of the last step
+		room := Status{}.Room(2 * (known.bytes + later())) // the member still has the garbage of the last step
 		switch {
 		case room == 0:
 			return ErrLargeHistory
@@ -133,6 +127,21 @@ func (b *budget) measureHistory(ctx context.Context, from, head int64) error {
 			return err
 		}
 		known.first, known.bytes = first, known.bytes+bytes
+	}
+}
+
+// CountLater counts the bytes that are written after a revision, until stop is called. A member decodes those again for every
+// watch of earlier revisions. allChanges is that of [Keys].
+func CountLater(ctx context.Context, allChanges func(context.Context, int64, int64, func(Event)) error, revision int64) (bytes func() int64, stop func()) {
+	var later atomic.Int64
+	var watching sync.WaitGroup
+	ctx, cancel := context.WithCancelCause(ctx)
+	watching.Go(func() {
+		_ = allChanges(ctx, revision+1, math.MaxInt64, func(e Event) { later.Add(e.size()) }) // the caller's watches fail as well
+	})
+	return later.Load, func() {
+		cancel(errMeasured)
+		watching.Wait()
 	}
 }
 

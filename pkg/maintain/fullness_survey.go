@@ -69,6 +69,8 @@ const (
 	pageBytes   = 2 << 20
 	mostGroups  = 1000
 	mostBytes   = 256 << 20
+	// For every page, a member counts all keys up to the end of the range. This many take it about a second.
+	mostCounted = 2_000_000
 )
 
 // SurveyContents measures the live data at the member's current revision. It counts the keys of every group, and reads as many
@@ -136,7 +138,7 @@ func (g *group) end() string { return etcd.Prefix(g.prefix).End }
 
 // sample reads more of the groups, in turns, and reports whether it has read all keys.
 func (c *Contents) sample(ctx context.Context, keys etcd.Keys, revision int64) bool {
-	for total := int64(0); total < mostBytes; {
+	for total, counted := int64(0), int64(0); total < mostBytes && counted < mostCounted; {
 		open := slices.DeleteFunc(slices.Clone(c.groups), func(g *group) bool { return g.read >= g.keys })
 		if len(open) == 0 {
 			return true
@@ -154,7 +156,7 @@ func (c *Contents) sample(ctx context.Context, keys etcd.Keys, revision int64) b
 		for _, kv := range page.Records[1:] {
 			g.add(kv)
 		}
-		g.pages, total = g.pages+1, total+g.stored-before
+		g.pages, total, counted = g.pages+1, total+g.stored-before, counted+page.Count
 	}
 	return false
 }

@@ -115,6 +115,8 @@ func (j judge) loop() (_ Finding, resource Group, found bool) {
 		}
 		if timed {
 			text += fmt.Sprintf(", %.0f times a minute", rate)
+		} else if j.scale > 1 {
+			text += ", at least " + etcd.Count(s.Writes, "time")
 		} else {
 			text += ", " + etcd.Count(s.Writes, "time")
 		}

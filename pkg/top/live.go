@@ -74,10 +74,15 @@ const (
 
 // readChanges widens the window backwards, step by step, because nothing shows the size of a revision in advance.
 func (l *live) readChanges(ctx context.Context, floor int64) error {
-	w := &l.window
+	w, later := &l.window, func() int64 { return 0 }
+	if l.hasBudget() {
+		var stop func()
+		later, stop = etcd.CountLater(ctx, l.Keys.AllChanges, w.To)
+		defer stop()
+	}
 	mostOnAverage := l.Status.DBSizeInUse / max(w.To-floor, 1)
 	for read, lastAverage := int64(0), int64(1); w.From > floor; {
-		room := l.room(read)
+		room := l.room(read + later())
 		if read >= historyBytes || room <= 0 {
 			w.Unread = w.From - floor
 			return nil
@@ -99,10 +104,12 @@ func (l *live) readChanges(ctx context.Context, floor int64) error {
 	return nil
 }
 
-// room returns how many revisions the next step may have, after some bytes were read.
+func (l *live) hasBudget() bool { return !l.NoBudget && l.Status.IsLarge() }
+
+// room returns how many revisions the next step may have, if the later ones have some bytes.
 func (l *live) room(read int64) int64 {
 	revisions := l.window.To - l.window.From
-	if l.NoBudget || !l.Status.IsLarge() {
+	if !l.hasBudget() {
 		return historyRevisions - revisions
 	}
 	return min(l.Status.Room(2*read), largeRevisions-revisions) // the member still has the garbage of the last step

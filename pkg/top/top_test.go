@@ -245,6 +245,22 @@ func TestPagesAreSmall(t *testing.T) {
 	}
 }
 
+func TestWhatIsWrittenMeanwhileEndsTheReadOfTheHistory(t *testing.T) {
+	t.Parallel()
+	s := etcdtest.StartServer(t)
+	for i := range 300 {
+		s.Put(t, fmt.Sprint("/registry/configmaps/shop/", i), "small")
+	}
+	m := memberOf(t, s)
+	m.Status.DBSizeInUse = 2 * etcd.Budget
+	for range etcd.Budget >> 20 {
+		s.Put(t, "/registry/configmaps/shop/busy", strings.Repeat("s", 1<<20))
+	}
+	if w := must(Live(t.Context(), m, Options{By: ByResource}))(t).Window; w.Unread == 0 {
+		t.Errorf("all of the history was read: %+v", w)
+	}
+}
+
 func TestLongHistoryIsReadInPart(t *testing.T) {
 	t.Parallel()
 	s := etcdtest.StartServer(t)

@@ -82,6 +82,9 @@ func (o *options) read(ctx context.Context, c *connect.Cluster, m *connect.Membe
 		}
 	}
 	o.Warn(warning.Note(warning.Detour, "the keys are read one page at a time, which is slower, because a snapshot has failed: %s", etcd.Shorten(err)))
+	if member.Status, err = o.statusOf(ctx, m); err != nil { // much may have been written meanwhile
+		return nil, err
+	}
 	return byPages()
 }
 
