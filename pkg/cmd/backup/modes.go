@@ -53,10 +53,10 @@ func declareIndex(s *cli.Session, c *cobra.Command) {
 func declareTail(s *cli.Session, c *cobra.Command) {
 	named := func(l cli.Line) bool { return l.Has("archive") || l.Has("since until") && cli.NamesArchive(l) }
 	earlier := func(l cli.Line) bool { return !l.Has("into") && l.Has("archive since until") } // etcd may have forgotten it
-	s.Declare(c, "archive etcd follow into timeout", append(cli.Connecting("for the running etcd", func(l cli.Line) bool { return !named(l) }),
-		cli.Mode{Name: "with --into", On: cli.With("into"), Uses: "archive-name store-ca flush no-encryption recipient scratch-dir sign-key"},
+	s.Declare(c, "archive etcd follow into scratch-dir timeout", append(cli.Connecting("for the running etcd", func(l cli.Line) bool { return !named(l) }),
+		cli.Mode{Name: "with --into", On: cli.With("into"), Uses: "archive-name store-ca flush no-encryption recipient sign-key"},
 		cli.Mode{Name: "without --into", On: cli.Without("into"), Owns: "deletes etcd-prefix name namespace resource since until"},
-		cli.Mode{Name: "with --archive, --since or --until", On: earlier, Uses: "archive-name store-ca identity scratch-dir timeline trusted-writer"},
+		cli.Mode{Name: "with --archive, --since or --until", On: earlier, Uses: "archive-name store-ca identity timeline trusted-writer"},
 		cli.Mode{On: named, Uses: "context kubeconfig"}, // the hint for undelete gets these
 		cli.Finding(earlier),
 	)...)

@@ -2,7 +2,9 @@ package past
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 )
@@ -108,4 +110,23 @@ func TestATokenComesBackWithItsServiceAccount(t *testing.T) {
 	s.remove(account, token)
 	s.says(0, "undelete sa/ci -n default"+atOnce)
 	s.want(true, account, token)
+}
+
+func TestATimeWithinAnInterruptionOfTheBackupIsFoundByItsLeases(t *testing.T) {
+	s := newStage(t)
+	archive := s.newArchive()
+	s.capture(archive, s.remove("namespaces/default"))
+	s.clock = time.Now().Truncate(time.Second)
+	s.put("configmaps/default/before")
+	s.pass(4 * time.Second)
+	asked := s.clock.Add(time.Second).UTC().Format(time.RFC3339)
+	s.pass(2 * time.Second)
+	s.put("configmaps/default/after")
+	s.pass(8 * time.Second)
+	s.put("configmaps/default/last")
+	time.Sleep(time.Until(s.clock))
+	s.capture(archive, s.remove("configmaps/default/last"))
+	if out := s.says(0, "diff --archive "+archive+" --at "+asked, "after"); strings.Contains(out, "default/before") {
+		t.Errorf("the state is that from before the interruption:\n%s", out)
+	}
 }

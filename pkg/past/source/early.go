@@ -8,7 +8,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
@@ -36,7 +35,7 @@ func (a archiveReader) planIn(ctx context.Context, t *timeline, m Moment) (_ *ar
 // planExactly also finds a time in the minutes before a base. No segment may date them, but the base contains them, and its
 // Leases show their times. So a backup that has just begun can go back as far as a snapshot can.
 func (a archiveReader) planExactly(ctx context.Context, t *timeline, m Moment) (*archive.ReadPlan, error) {
-	plan, err := archive.Plan(ctx, t.Archive, t.contents, m.when())
+	plan, err := t.plan(ctx, m)
 	missing := errors.Is(err, store.ErrNoBase) || errors.Is(err, store.ErrGap)
 	if !missing || !m.hasTime() {
 		return plan, err
@@ -45,34 +44,14 @@ func (a archiveReader) planExactly(ctx context.Context, t *timeline, m Moment) (
 	if next < 0 || t.contents.Bases[next].Time.Sub(m.at) > baseHistory {
 		return nil, err
 	}
-	revision, searchErr := a.revisionInBase(ctx, t, t.contents.Bases[next], m.at)
+	revision, end, searchErr := t.revisionByLeases(ctx, archive.When{Revision: t.contents.Bases[next].Info.Last}, m.at)
 	switch {
+	case searchErr == nil && m.at.Sub(end) > leaseLag: // no Lease shows whether its last changes are before that time
+		return nil, err
 	case errors.Is(searchErr, past.ErrForgotten), errors.Is(searchErr, past.ErrNoClock), errors.Is(searchErr, past.ErrNoPrefix):
 		return nil, err
 	case searchErr != nil:
 		return nil, searchErr
 	}
 	return archive.Plan(ctx, t.Archive, t.contents, archive.When{Revision: revision})
-}
-
-func (a archiveReader) revisionInBase(ctx context.Context, t *timeline, base store.Base, at time.Time) (segment.Revision, error) {
-	scratch, err := ScratchDir(a.Scratch)
-	if err != nil {
-		return 0, err
-	}
-	plan, err := archive.Plan(ctx, t.Archive, t.contents, archive.When{Revision: base.Info.Last})
-	if err != nil {
-		return 0, err
-	}
-	a.step("looking for that time in the full backup after it")
-	records, err := past.OpenArchive(ctx, t.Archive, plan, scratch)
-	if err != nil {
-		return 0, err
-	}
-	defer records.Close() //nolint:errcheck // only read
-	revision, end, err := a.revisionAt(ctx, records, at)
-	if err == nil && at.Sub(end) > leaseLag { // no Lease shows whether its last changes are before that time
-		return 0, past.ErrNoClock
-	}
-	return segment.Revision(revision), err
 }

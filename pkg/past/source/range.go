@@ -130,7 +130,7 @@ type rangePlan struct {
 
 // planRange plans how to read a timeline between two moments. Without a start, the range is at least as long as usual.
 func (t *timeline) planRange(ctx context.Context, from, to Moment, usual time.Duration) (*rangePlan, error) {
-	plan, err := archive.Plan(ctx, t.Archive, t.contents, to.when())
+	plan, err := t.plan(ctx, to)
 	if err = errors.Join(err, t.checkNewest(ctx, to)); err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func (t *timeline) planRange(ctx context.Context, from, to Moment, usual time.Du
 		return int64(b.Info.Last) < from.revision
 	}
 	if r.ReadPlan = t.reachBack(ctx, plan, r.begins); from.hasTime() && r.begins(r.Chain.Base) {
-		start, err := archive.Plan(ctx, t.Archive, t.contents, from.when())
+		start, err := t.plan(ctx, from)
 		if err != nil {
 			return nil, err
 		}

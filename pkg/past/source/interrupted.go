@@ -1,0 +1,59 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
+)
+
+// catchingUp is how long after an interruption a writer may still receive the changes that it has missed.
+const catchingUp = 30 * time.Second
+
+// plan is [archive.Plan] for a moment. If a time lies in an interruption of the writer, the Leases among the missed changes date those.
+func (t *timeline) plan(ctx context.Context, m Moment) (*archive.ReadPlan, error) {
+	plan, err := archive.Plan(ctx, t.Archive, t.contents, m.when())
+	if err != nil || !m.hasTime() {
+		return plan, err
+	}
+	missed, interrupted := plan.InterruptionAt(ctx, t.Archive, m.at)
+	if !interrupted {
+		return plan, nil
+	}
+	for _, after := range []archive.When{{Time: missed.Until}, {Time: missed.Until.Add(catchingUp)}, {Latest: true}} {
+		revision, end, err := t.revisionByLeases(ctx, after, m.at)
+		if err == nil && m.at.Sub(end) <= leaseLag {
+			return archive.Plan(ctx, t.Archive, t.contents, archive.When{Revision: max(revision, plan.Revision)})
+		}
+		if err != nil && !errors.Is(err, archive.ErrAfterLatest) {
+			break
+		}
+	}
+	t.spec.warn(warning.Note(warning.Scope, "the backup was interrupted from %s to %s, and nothing dates the changes in between; this is the state before them",
+		stamp(missed.From), stamp(missed.Until)))
+	return plan, ctx.Err()
+}
+
+// revisionByLeases searches the history of a state for a time. end is the last time that its Leases show.
+func (t *timeline) revisionByLeases(ctx context.Context, state archive.When, at time.Time) (_ segment.Revision, end time.Time, err error) {
+	plan, err := archive.Plan(ctx, t.Archive, t.contents, state)
+	if err != nil {
+		return 0, end, err
+	}
+	scratch, err := ScratchDir(t.spec.Scratch)
+	if err != nil {
+		return 0, end, err
+	}
+	t.spec.step("looking for that time in the backup after it")
+	records, err := past.OpenArchive(ctx, t.Archive, plan, scratch)
+	if err != nil {
+		return 0, end, err
+	}
+	defer records.Close() //nolint:errcheck // only read
+	revision, end, err := t.spec.revisionAt(ctx, records, at)
+	return segment.Revision(revision), end, err
+}
