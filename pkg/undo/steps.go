@@ -44,7 +44,7 @@ func (u *undeleter) addSteps(ctx context.Context, plan *planner.Plan) error {
 	}
 	if u.readsAPIServer() {
 		change.HoldUnread(steps, u.isUnread)
-		change.HoldReplacements(steps, slices.Concat(u.APIServer.Forgotten(u.deletions.From), u.APIServer.Gaps(u.deletions.From)))
+		change.HoldReplacements(steps, u.APIServer.Forgotten(u.deletions.From))
 	}
 	u.noteActions(plan)
 	return u.planSteps(ctx, plan, steps)

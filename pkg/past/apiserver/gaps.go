@@ -18,6 +18,7 @@ const (
 	keySamples  = 64
 	typeSamples = 2
 	mostBursts  = 4
+	burstRounds = 2 // what the first has found may show an earlier beginning
 	// mostVersions is how many versions of each object are looked for within gaps, with [Options.Writes].
 	mostVersions = 64
 	// fewVersions are looked for one by one. After that, halving finds the change among many writes of the status.
@@ -277,11 +278,13 @@ func (s *Source) searchGaps(ctx context.Context, tables []*table, span past.Span
 	step(holding, func(ctx context.Context, t *table) error { return t.search(ctx, span) })
 	holders := holdersIn(holding)
 	step(tables, func(ctx context.Context, t *table) error { return t.searchHeld(ctx, span, holders) })
-	bursts := burstsIn(tables, span)
-	if focus := s.focus.Load(); focus > s.compacted.Load() {
-		bursts = append(bursts, focus)
+	for range burstRounds {
+		bursts := burstsIn(tables, span)
+		if focus := s.focus.Load(); focus > s.compacted.Load() {
+			bursts = append(bursts, focus)
+		}
+		step(tables, func(ctx context.Context, t *table) error { return t.searchAt(ctx, span, bursts) })
 	}
-	step(tables, func(ctx context.Context, t *table) error { return t.searchAt(ctx, span, bursts) })
 	step(tables, func(ctx context.Context, t *table) error { return t.searchReplaced(ctx, span) })
 	writes := revisionsIn(tables)
 	step(tables, func(ctx context.Context, t *table) error { return t.date(ctx, span, writes) })
@@ -341,21 +344,26 @@ func (t *table) searchHeld(ctx context.Context, span past.Span, holders []holder
 	return t.search(ctx, span)
 }
 
-// burstsIn returns the revisions just before some series of deletions. Controllers' own deletions begin none.
+// burstsIn returns the revisions just before some series of deletions, and before Helm's uninstalls. Controllers' own deletions
+// begin none.
 func burstsIn(tables []*table, span past.Span) (bursts []int64) {
 	if isKey(span) {
 		return nil
 	}
-	var began []int64
+	var began, uninstalls []int64
 	for t := range journalsOf(tables) {
 		for l := range t.journal.in(span) {
+			mark := slices.IndexFunc(l.versions, func(v *version) bool { return v.helmStatus == "uninstalling" })
+			if mark >= 0 && l.versions[mark].revision > t.source.compacted.Load() {
+				uninstalls = append(uninstalls, l.versions[mark].revision)
+			}
 			inexact := l.settled && !l.last().marked
 			if l.began() > t.source.compacted.Load() && !l.last().controlled && !inexact {
 				began = append(began, l.began())
 			}
 		}
 	}
-	for _, revision := range afterLongestPauses(began, mostBursts) {
+	for _, revision := range slices.Concat(afterLongestPauses(began, mostBursts), afterLongestPauses(uninstalls, mostBursts)) {
 		bursts = append(bursts, revision-1)
 	}
 	return bursts

@@ -78,3 +78,18 @@ func TestABusyObjectCountsOnlyInItsNamespace(t *testing.T) {
 		t.Errorf("forgotten are %v in shop, and %v in all namespaces", shop, all)
 	}
 }
+
+func TestAllThatHelmHasUninstalledIsFoundWithinAGap(t *testing.T) {
+	const record1 = "sh.helm.release.v1.shop.v1"
+	h := newHistory()
+	h.compacted = h.write("secrets", "shop", record1, false)
+	h.pass(100)
+	h.write("configmaps", "shop", "brief", false)
+	h.add(record{resource: "secrets", namespace: "shop", name: record1, metadata: `, "labels": {"owner": "helm", "status": "uninstalling"}`})
+	h.write("configmaps", "shop", "brief", true)
+	h.pass(5)
+	h.write("secrets", "shop", record1, true)
+	h.pass(700)
+	h.started = h.head
+	wantDeleted(t, h.open(t, Options{Deletions: true}), "configmaps/shop/brief", "secrets/shop/"+record1)
+}

@@ -119,11 +119,11 @@ func (s *Step) block(why reason.Code, details ...string) {
 	}
 }
 
-// HoldReplacements leaves the objects that kubectl replace seems to have created, if some earlier changes of their types are
-// unknown. It may have deleted other objects first, and then the undo would leave neither.
-func HoldReplacements(steps []Step, incomplete []string) {
+// HoldReplacements leaves the objects that kubectl replace seems to have created, if the earlier changes of their types are
+// forgotten. It may have deleted other objects first, and then the undo would leave neither.
+func HoldReplacements(steps []Step, forgotten []string) {
 	for _, s := range pointers(steps) {
-		if s.Verb == Delete && slices.Contains(s.clients, "kubectl-replace") && slices.Contains(incomplete, s.ResourceName()) {
+		if s.Verb == Delete && slices.Contains(s.clients, "kubectl-replace") && slices.Contains(forgotten, s.ResourceName()) {
 			s.block(reason.MayReplace)
 		}
 	}

@@ -163,7 +163,9 @@ func (c *cluster) undo(t *testing.T, p plot, id string, fails bool, want dump) b
 	if faults := want.faults(c.dump(t, p)); len(faults) > 0 {
 		t.Fatalf("rule 7: %s", strings.Join(faults, "; "))
 	}
-	if unread := p.fault == unreadableType && strings.Contains(out, "limitranges"); ok == fails && !unread {
+	unread := p.fault == unreadableType && strings.Contains(out, "limitranges")
+	cut := p.fault == compaction && strings.Contains(out, "the history begins just before this") // it can't know that it has all
+	if ok == fails && !unread && !cut {
 		t.Fatalf("rule 7: the exit code is 0: %t, and a conflict is left: %t", ok, fails)
 	}
 	return len(parts) == 1
