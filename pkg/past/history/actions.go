@@ -158,12 +158,12 @@ type Selected struct {
 // Select returns the writes of the action that has an ID. Without an ID it returns those in the filter's period, apart from those
 // that are known to be older than a time, which may be zero. The other parts of the filter narrow both.
 func (l *Log) Select(id ActionID, f Filter, since time.Time) (*Selected, error) {
-	s, chosen := &Selected{}, map[*Write]bool{}
+	s, chosen, named := &Selected{}, map[*Write]bool{}, l.writeOf(id)
 	for _, a := range slices.Backward(l.actions) {
 		writes, undated := a.within(f, since)
 		if id != "" {
 			writes, undated = nil, nil
-			if slices.ContainsFunc(a.writes, func(w *Write) bool { return w.Revision == id.Revision() && w.id() == id }) {
+			if slices.Contains(a.writes, named) {
 				writes, s.Neighbors = a.writes, l.neighborsOf(a, f)
 			}
 		}

@@ -1,8 +1,10 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -23,6 +25,31 @@ type ActionID string
 func (w *Write) id() ActionID {
 	sum := crc32.ChecksumIEEE(fmt.Appendf(nil, "%d %s", w.Revision, w.Object.Object))
 	return ActionID(translate(strconv.FormatInt(w.Revision, 32), plainDigits, idDigits) + string([]byte{idDigits[sum%32], idDigits[sum/32%32]}))
+}
+
+// writeOf returns the write that an ID names, or nil. If an API server's revisions are timestamps, that of a deletion within a gap
+// is only close to the true one, and may differ between two commands. Its place among the other writes is the same.
+func (l *Log) writeOf(id ActionID) *Write {
+	revision := id.Revision()
+	if i := slices.IndexFunc(l.writes, func(w *Write) bool { return w.Revision == revision && w.id() == id }); i >= 0 {
+		return l.writes[i]
+	}
+	if l.in.Recent == 0 || revision < firstTimestamp || revision <= l.From {
+		return nil
+	}
+	first, _ := slices.BinarySearchFunc(l.writes, revision, func(w *Write, revision int64) int { return cmp.Compare(w.Revision, revision) })
+	for first > 0 && l.writes[first-1].Verb == Deleted {
+		first--
+	}
+	for _, w := range l.writes[first:] {
+		if w.Verb != Deleted {
+			break
+		}
+		if (&Write{Object: w.Object, Revision: revision}).id() == id {
+			return w
+		}
+	}
+	return nil
 }
 
 // ParseActionID reads an ID as a person types it.
