@@ -91,7 +91,8 @@ func Plan(ctx context.Context, a *store.Archive, c *store.Contents, t When) (*Re
 	if err != nil {
 		return nil, err
 	}
-	if p.Chain, err = chainTo(ctx, a, c, p.Revision, map[store.Segment]bool{}); err != nil {
+	p.Chain, err = chainTo(ctx, a, c, p.Revision, map[store.Segment]bool{})
+	if err != nil {
 		return nil, err
 	}
 	p.Rest = c.From(p.Revision + 1)

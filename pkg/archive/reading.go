@@ -110,7 +110,8 @@ func (r *Reading) end() error {
 // CheckPredecessor returns an error if two successive segments of one writer don't belong together:
 // the later one names the envelope of the earlier.
 func CheckPredecessor(before, e *segment.Envelope) error {
-	if before == nil || e.Before.IsZero() || before.Writer != e.Writer || before.Summary.Last+1 != e.Summary.First {
+	successive := before != nil && before.Writer == e.Writer && before.Summary.Last+1 == e.Summary.First
+	if !successive || e.Before.IsZero() {
 		return nil
 	}
 	if before.Digest() != e.Before {

@@ -28,7 +28,8 @@ func TestASlowDownloadStopsBeforeTheQuota(t *testing.T) {
 			_, _ = writer.Put(ctx, "large", strings.Repeat("x", 1<<20)) // it fails at the quota
 		}
 	})
-	if _, _, err := (Download{Client: sources[0].Client, Silence: time.Minute}).Open(ctx, 10<<20, t.TempDir()); !errors.Is(err, ErrQuota) || errors.Is(err, context.Canceled) {
-		t.Errorf("got %v, want ErrQuota", err)
+	_, _, stopped := Download{Client: sources[0].Client, Silence: time.Minute}.Open(ctx, 10<<20, t.TempDir())
+	if !errors.Is(stopped, ErrQuota) || errors.Is(stopped, context.Canceled) {
+		t.Errorf("got %v, want ErrQuota", stopped)
 	}
 }

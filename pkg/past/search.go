@@ -64,7 +64,8 @@ func ArchivedKey(ctx context.Context, a *store.Archive, plan *archive.ReadPlan, 
 }
 
 // keyInBase returns the last version of a key in a base, up to the plan's revision, and whether it was deleted by then.
-func keyInBase(ctx context.Context, a *store.Archive, plan *archive.ReadPlan, key string, keys registry.Keys, scratchDir string) (found *KeyValue, gone bool, err error) {
+func keyInBase(ctx context.Context, a *store.Archive, plan *archive.ReadPlan, key string, keys registry.Keys, scratchDir string,
+) (found *KeyValue, gone bool, err error) {
 	base, err := fetchBase(ctx, a, plan, scratchDir)
 	if err != nil {
 		return nil, false, err

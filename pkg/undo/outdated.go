@@ -16,7 +16,8 @@ import (
 // checkOutdated returns an error if the running etcd remembers a deleted object that an archive lacks, or has only with older content.
 // That happens when the archive's writer has stopped. A user who has named a moment gets that moment.
 func (u *undeleter) checkOutdated(ctx context.Context) error {
-	if u.running || !u.Spec.NamesArchive() || u.compares() || !u.Until.IsZero() || u.OtherCluster {
+	fromArchive, namesMoment := !u.running && u.Spec.NamesArchive(), u.compares() || !u.Until.IsZero()
+	if !fromArchive || namesMoment || u.OtherCluster {
 		return nil
 	}
 	end := u.deletions.To
@@ -36,7 +37,8 @@ func (u *undeleter) checkOutdated(ctx context.Context) error {
 		o, _ := u.Target.Parse(kv.Key)
 		_, exists := now[kv.Key]
 		chosen := later.Revisions[kv.Key] > 0 && !history.IsReplaceable(o)
-		if !chosen || exists || kv.ModRevision <= end || history.SameContent(kv, archived[kv.Key]) {
+		newer := kv.ModRevision > end && !history.SameContent(kv, archived[kv.Key])
+		if !chosen || exists || !newer {
 			continue
 		}
 		fromEtcd := rerun.Without("--archive", "--archive-name", "--identity")

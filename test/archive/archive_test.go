@@ -20,6 +20,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"

@@ -439,7 +439,9 @@ func driveWriter(t *testing.T, random *rand.Rand) {
 	}
 	for range 100 {
 		at := w.made[0].Add(time.Duration(random.Int64N(int64(now.Sub(w.made[0])))))
-		if _, err := w.ask(t, c, labels, at, now); err != nil && !errors.Is(err, archive.ErrClocks) && !errors.Is(err, store.ErrNoBase) && !errors.Is(err, store.ErrGap) {
+		_, err := w.ask(t, c, labels, at, now)
+		refused := errors.Is(err, archive.ErrClocks) || errors.Is(err, store.ErrNoBase) || errors.Is(err, store.ErrGap)
+		if err != nil && !refused {
 			t.Error(err)
 		}
 	}

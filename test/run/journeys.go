@@ -72,7 +72,7 @@ func featureSteps() []step {
 		feature("maintain", "member, defrag, and a full etcd", journeys("FullNeedsOnlyAKubeconfig"), []call{journeys(maintainCore)},
 			"pkg/maintain/ pkg/cmd/maintain/ test/e2e/member test/e2e/defrag"+judges),
 		feature("restore", "restore, and the steps that it prints", journeys("RestoreInPlace"), []call{journeys(restoreCore)},
-			"pkg/restore/ pkg/snapshot/ pkg/cmd/restore/restore test/e2e/restore"),
+			"pkg/restore/ pkg/archive/ pkg/snapshot/ pkg/cmd/restore/restore test/e2e/restore"),
 		feature("access", "the relay, the helper, and who is trusted", journeys("RelayServesWithoutACertificate"), []call{journeys(accessCore)},
 			"pkg/connect/ pkg/discover/ pkg/relay/ pkg/tunnel/ test/e2e/relay test/e2e/helper"),
 		feature("health", "health on a healthy and a damaged cluster", journeys("HealthWithOneMemberDown"), []call{alone(journeys(healthCore))},

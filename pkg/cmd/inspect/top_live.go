@@ -82,7 +82,8 @@ func (o *options) read(ctx context.Context, c *connect.Cluster, m *connect.Membe
 		}
 	}
 	o.Warn(warning.Note(warning.Detour, "the keys are read one page at a time, which is slower, because a snapshot has failed: %s", etcd.Shorten(err)))
-	if member.Status, err = o.statusOf(ctx, m); err != nil { // much may have been written meanwhile
+	member.Status, err = o.statusOf(ctx, m) // much may have been written meanwhile
+	if err != nil {
 		return nil, err
 	}
 	return byPages()

@@ -170,7 +170,7 @@ func (d dating) nextForVersions(l *life) int64 {
 		if follows {
 			continue
 		}
-		if every && !d.single && !v.marked && v.content != 0 {
+		if forWrites := every && !d.single; forWrites && !v.marked && v.content != 0 {
 			if middle, skip := d.halve(l, i); skip {
 				v.linked = true
 				continue

@@ -199,7 +199,8 @@ func (l *Log) Select(id ActionID, f Filter, since time.Time) (*Selected, error) 
 		return s, nil
 	}
 	for _, d := range l.deletions {
-		meant := f.hasRevision(d.began) && f.narrows(d) && (f.Names == nil || slices.ContainsFunc(f.Names, d.has))
+		hasName := f.Names == nil || slices.ContainsFunc(f.Names, d.has)
+		meant := f.hasRevision(d.began) && f.narrows(d) && hasName
 		if meant && d.onlyControlled() && d.isAbsent() {
 			s.Unreturned = append(s.Unreturned, d.Object)
 		}
@@ -250,7 +251,10 @@ func (l *Log) neighborsOf(a *action, f Filter) (found []Action) {
 		sameClient := other != a && other.client == a.client && sameKind
 		prunes := first.mayPrune(second) || second.mayPrune(first)
 		alike := sameClient || prunes && !l.hasPause(first.last(), second.writes[0], actionPause)
-		if !alike || bounded || l.hasPause(first.last(), second.writes[0], near) || sameClient && l.hasActionBetween(first, second) {
+		if !alike || bounded || l.hasPause(first.last(), second.writes[0], near) {
+			continue
+		}
+		if sameClient && l.hasActionBetween(first, second) {
 			continue
 		}
 		repeats := slices.ContainsFunc(other.writes, func(w *Write) bool { return a.keys[w.Key] != nil })

@@ -239,10 +239,11 @@ func (w *Write) reapplies(before *Write) bool {
 // cause returns the action that has probably made a write which shows no client, or nil.
 func (g *grouping) cause(w *Write) *action {
 	var candidates []*action
+	hidesMark := w.Verb == Deleted && w.deletion.meta == nil // an undo's mark is encrypted too
 	switch before := g.previous[w.Key]; {
 	case w.Verb == Deleted && w.Client != "":
 		return nil
-	case w.Verb == Deleted && w.deletion.meta == nil && before != nil && g.actionOf[before].hasCreated(w.Key): // encryption hides an undo's mark
+	case hidesMark && before != nil && g.actionOf[before].hasCreated(w.Key):
 		if undo := g.latest[actor{client: apiwrite.FieldManager}]; undo != nil && undo.keys[w.Key] == nil {
 			pause := actionPause
 			if undo.reverses == g.actionOf[before] {

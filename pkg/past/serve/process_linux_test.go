@@ -45,7 +45,8 @@ func beServer(ctx context.Context, location string) error {
 		source, err = past.OpenSnapshot(ctx, location)
 	default:
 		var stored *store.Archive
-		if stored, err = archiveIn(ctx, location); err == nil {
+		stored, err = archiveIn(ctx, location)
+		if err == nil {
 			source, err = openArchive(ctx, stored, archive.When{Latest: true})
 		}
 	}

@@ -147,7 +147,8 @@ func (t *timeline) planRange(ctx context.Context, from, to Moment, usual time.Du
 		}
 		return int64(b.Info.Last) < from.revision
 	}
-	if r.ReadPlan = t.reachBack(ctx, plan, r.begins); from.hasTime() && r.begins(r.Chain.Base) {
+	r.ReadPlan = t.reachBack(ctx, plan, r.begins)
+	if from.hasTime() && r.begins(r.Chain.Base) {
 		start, err := t.plan(ctx, from)
 		if err != nil {
 			return nil, err

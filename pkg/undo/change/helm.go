@@ -22,7 +22,8 @@ func (s *Step) isRecord() bool {
 // IsRunningRelease reports whether the step deletes the record of a Helm operation that has not ended.
 func (s *Step) IsRunningRelease() bool {
 	now, err := registry.Metadata(s.now)
-	return err == nil && s.isRecord() && s.Verb == Delete && s.Acts() && strings.HasPrefix(now.Labels["status"], "pending-")
+	deletesRecord := s.isRecord() && s.Verb == Delete && s.Acts()
+	return deletesRecord && err == nil && strings.HasPrefix(now.Labels["status"], "pending-")
 }
 
 // holdRecords leaves all of a Helm release's records as they are, if one of them is left, or if one of its objects was refused.

@@ -125,7 +125,8 @@ func (c *Cluster) findInside(ctx context.Context, holder *Step, own ownObjects) 
 				continue
 			}
 			other, err := c.findForeign(ctx, resource, namespace, own)
-			if other != "" || err != nil && !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err) {
+			failed := err != nil && !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err)
+			if other != "" || failed {
 				return other, err
 			}
 		}
@@ -146,7 +147,8 @@ func (c *Cluster) findForeign(ctx context.Context, resource schema.GroupVersionR
 		named := registry.Object{Resource: resource.Resource, Namespace: found.GetNamespace(), Name: found.GetName()}
 		o, _ := registry.ParseKey([]byte(registry.Key("/registry", resource.Group, named)))
 		follows := len(found.GetOwnerReferences()) > 0 && (namespace != "" || own.homes[o.Namespace])
-		if !own.names[o] && !follows && found.GetDeletionTimestamp() == nil && !isByKubernetes(o, found) {
+		goes := own.names[o] || follows || found.GetDeletionTimestamp() != nil
+		if !goes && !isByKubernetes(o, found) {
 			other = history.Object{Object: o}.String()
 		}
 		return nil

@@ -42,8 +42,8 @@ func (c *Cluster) RiskOfUpdate(ctx context.Context, now, update *unstructured.Un
 			break
 		}
 		for _, ordinal := range after.outside(before) {
-			if lost = c.missingClaim(ctx, now, ordinal); lost.Name != "" {
-				return "the link to the volume of the deleted claim " + lost.Name, lost
+			if claim := c.missingClaim(ctx, now, ordinal); claim.Name != "" {
+				return "the link to the volume of the deleted claim " + claim.Name, claim
 			}
 		}
 	case "CustomResourceDefinition":

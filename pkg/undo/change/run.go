@@ -234,7 +234,8 @@ func (r *Runner) remove(ctx context.Context, client dynamic.ResourceInterface, s
 		policy = metav1.DeletePropagationOrphan
 	}
 	if s.Verb == Delete {
-		if now, err = apiwrite.MarkUndone(ctx, client, now); err != nil {
+		now, err = apiwrite.MarkUndone(ctx, client, now)
+		if err != nil {
 			return err
 		}
 	}

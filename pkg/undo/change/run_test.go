@@ -147,7 +147,8 @@ func (s *site) undo(o RunOptions, between func()) map[string]reason.Code {
 		return s.client.Resource(resourceFor(kind.Kind)).Namespace(namespace), nil
 	}}
 	c.Names, c.Types = s.names, func() ([]*metav1.APIResourceList, error) {
-		return []*metav1.APIResourceList{{GroupVersion: "v1", APIResources: []metav1.APIResource{{Name: "configmaps", Namespaced: true, Verbs: []string{"list", "delete"}}}}}, nil
+		only := metav1.APIResource{Name: "configmaps", Namespaced: true, Verbs: []string{"list", "delete"}}
+		return []*metav1.APIResourceList{{GroupVersion: "v1", APIResources: []metav1.APIResource{only}}}, nil
 	}
 	s.writes = nil
 	steps, err := c.Plan(s.Context(), s.steps, PlanOptions{})

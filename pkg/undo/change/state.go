@@ -32,7 +32,8 @@ func KeepState(now, wanted *unstructured.Unstructured, replaced bool) (leftOut [
 	case "v1 PersistentVolume": // a volume that names a deleted claim is released, and may lose its disk
 		phase, _, _ := unstructured.NestedString(now.Object, "status", "phase")
 		claimed, _, _ := unstructured.NestedString(wanted.Object, "spec", "claimRef", "uid")
-		unclaimed := phase == "Released" || phase == "Failed" || phase == "Available" && claimed != ""
+		rescued := phase == "Available" && claimed != ""
+		unclaimed := phase == "Released" || phase == "Failed" || rescued
 		if policy, _, _ := unstructured.NestedString(wanted.Object, "spec", reclaimPolicy); policy != "Retain" && unclaimed {
 			leftOut = keepField(now, wanted, reclaimPolicy) // only this has saved its disk
 		}

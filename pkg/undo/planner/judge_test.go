@@ -303,7 +303,8 @@ func TestLeft(t *testing.T) {
 		},
 			func(c *plantest.Cluster) { c.Put("services/specs/other/x", service("other", "x", "10.96.0.8", 30080)) }, "its node port 30080 belongs to Service other/x"},
 		"a range of Pod addresses that is taken": {planner.NewTarget("/registry", "", registry.Object{Resource: "nodes", Name: "a"}),
-			func(c *plantest.Cluster) { c.Put("minions/a", node("a")) }, func(c *plantest.Cluster) { c.Put("minions/b", node("b")) }, "its range of Pod addresses 10.244.0.0/24 belongs to Node b"},
+			func(c *plantest.Cluster) { c.Put("minions/a", node("a")) }, func(c *plantest.Cluster) { c.Put("minions/b", node("b")) },
+			"its range of Pod addresses 10.244.0.0/24 belongs to Node b"},
 		"services without IPs": {front, func(c *plantest.Cluster) { c.Put("services/specs/shop/front", service("shop", "front", "None", 0)) },
 			func(c *plantest.Cluster) { c.Put("services/specs/other/x", service("other", "x", "None", 0)) }, ""},
 		"a token of an account that is there": {secret, func(c *plantest.Cluster) {

@@ -63,7 +63,9 @@ func (w *world) notesOf(ctx context.Context, o *Object) (texts []string, err err
 			texts = append(texts, "what the finalizer "+finalizer+" deleted outside of the cluster does not come back")
 		}
 	}
-	watched := []string{"services", "jobs", "cronjobs", "statefulsets", "validatingwebhookconfigurations", "mutatingwebhookconfigurations", "apiservices", DefinitionType}
+	watched := []string{
+		"services", "jobs", "cronjobs", "statefulsets", "validatingwebhookconfigurations", "mutatingwebhookconfigurations", "apiservices", DefinitionType,
+	}
 	custom := o.Group != "" && o.Resource != "apiservices" && o.Resource != DefinitionType
 	if !slices.Contains(watched, o.Resource) || custom {
 		return texts, nil
