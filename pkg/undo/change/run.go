@@ -233,11 +233,9 @@ func (r *Runner) remove(ctx context.Context, client dynamic.ResourceInterface, s
 	if s.orphans {
 		policy = metav1.DeletePropagationOrphan
 	}
-	if s.Verb == Delete {
-		now, err = apiwrite.MarkUndone(ctx, client, now)
-		if err != nil {
-			return err
-		}
+	now, err = apiwrite.MarkUndone(ctx, client, now)
+	if err != nil {
+		return err
 	}
 	s.asked = true
 	err = client.Delete(ctx, s.Name, metav1.DeleteOptions{
