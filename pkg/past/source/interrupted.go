@@ -3,11 +3,13 @@ package source
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/archive"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -20,22 +22,40 @@ func (t *timeline) plan(ctx context.Context, m Moment) (*archive.ReadPlan, error
 	if err != nil || !m.hasTime() {
 		return plan, err
 	}
-	missed, interrupted := plan.InterruptionAt(ctx, t.Archive, m.at)
-	if !interrupted {
+	missed, err := plan.InterruptionAt(ctx, t.Archive, m.at)
+	if isUnusable(err) {
+		t.spec.warn(warning.Note(warning.Scope, "the changes after this state are damaged, so it is the last one that is known before that time"))
 		return plan, nil
+	}
+	if missed == nil {
+		return plan, err
 	}
 	for _, after := range []archive.When{{Time: missed.Until}, {Time: missed.Until.Add(catchingUp)}, {Latest: true}} {
 		revision, end, err := t.revisionByLeases(ctx, after, m.at)
 		if err == nil && m.at.Sub(end) <= leaseLag {
 			return archive.Plan(ctx, t.Archive, t.contents, archive.When{Revision: max(revision, plan.Revision)})
 		}
-		if err != nil && !errors.Is(err, archive.ErrAfterLatest) {
-			break
+		if err == nil || errors.Is(err, archive.ErrAfterLatest) {
+			continue
 		}
+		if !isUndated(err) && !isUnusable(err) {
+			return nil, fmt.Errorf("find that time within an interruption of the backup: %w", err)
+		}
+		break
 	}
 	t.spec.warn(warning.Note(warning.Scope, "the backup was interrupted from %s to %s, and nothing dates the changes in between; this is the state before them",
 		stamp(missed.From), stamp(missed.Until)))
-	return plan, ctx.Err()
+	return plan, nil
+}
+
+// isUnusable reports whether an error is about a file of the archive that no later attempt can read either.
+func isUnusable(err error) bool {
+	return errors.Is(err, store.ErrDamaged) || errors.Is(err, segment.ErrDamaged) || errors.Is(err, store.ErrNoBase)
+}
+
+// isUndated reports whether an error means that a history has no Lease for a time.
+func isUndated(err error) bool {
+	return errors.Is(err, past.ErrNoClock) || errors.Is(err, past.ErrNoPrefix) || errors.Is(err, past.ErrForgotten)
 }
 
 // revisionByLeases searches the history of a state for a time. end is the last time that its Leases show.
