@@ -3,6 +3,7 @@ package undo
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -71,6 +72,9 @@ func (u *undeleter) nextSteps(plan *planner.Plan, left []planner.Left) (hints []
 		case reason.NeedsUnreadable: // the hint for what it needs brings it back too
 		case reason.AlreadyDeleting, reason.BeganBeforeHistory, reason.BeganEarlier:
 			hints = append(hints, u.earlierHints(l)...)
+		case reason.RolloutHeld:
+			hints = append(hints, command.Textf("create it with the template that all its Pods may have; start a shell in which kubectl still shows it: %s",
+				u.withSource("at", strconv.FormatInt(plan.RevisionOf(l.Object), 10))))
 		case reason.NoNamespace:
 			hints, blocked = append(hints, u.placeHint(left, planner.NamespaceOf(l.Object.Object))...), true
 		case reason.NoDefinition:

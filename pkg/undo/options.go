@@ -14,6 +14,7 @@ type Options struct {
 	Selection
 	ThroughAPI   bool // create copies through the API server, with new UIDs
 	OtherCluster bool // write to this etcd even if it is not known to be that of the kubeconfig's cluster
+	HelmStopped  bool // undo an operation that Helm has not finished
 	DryRun       bool
 	// Check is how long [Run] checks that the objects stay, or 0. With Early, it ends as soon as they are safe.
 	Check time.Duration

@@ -2,26 +2,33 @@ package undo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // checkOutdated returns an error if the running etcd remembers a deleted object that an archive lacks, or has only with older content.
-// That happens when the archive's writer has stopped. A user who has named a moment gets that moment.
+// That happens when the archive's writer has stopped. A user who has named one of its moments gets that moment.
 func (u *undeleter) checkOutdated(ctx context.Context) error {
-	fromArchive, namesMoment := !u.running && u.Spec.NamesArchive(), u.compares() || !u.Until.IsZero()
+	end := u.deletions.To
+	endsWithin := u.filter.Until > 0 && u.filter.Until <= end
+	fromArchive, namesMoment := !u.running && u.Spec.NamesArchive(), u.compares() || endsWithin
 	if !fromArchive || namesMoment || u.OtherCluster {
 		return nil
 	}
-	end := u.deletions.To
-	later, since := u.choiceAfter(ctx, end)
+	later, since, err := u.choiceAfter(ctx, end)
+	if err != nil && ctx.Err() == nil {
+		u.User.Warn(warning.Shortfall("it is not known whether these objects changed after the archive's end: %s", etcd.Shorten(err)))
+	}
 	if later == nil {
 		return ctx.Err()
 	}
@@ -41,7 +48,7 @@ func (u *undeleter) checkOutdated(ctx context.Context) error {
 		if !chosen || exists || !newer {
 			continue
 		}
-		fromEtcd := rerun.Without("--archive", "--archive-name", "--identity")
+		fromEtcd := rerun.Without("--archive", "--archive-name", "--identity", "--until")
 		if u.Several && u.Names == nil {
 			fromEtcd = fromEtcd.Set("--since", rerun.From(&since))
 		}
@@ -54,19 +61,22 @@ func (u *undeleter) checkOutdated(ctx context.Context) error {
 }
 
 // choiceAfter returns what the selection means among the running etcd's deletions after a revision, and the first revision that was
-// read. It is nil if there are none, or if they can't be read.
-func (u *undeleter) choiceAfter(ctx context.Context, end int64) (_ *history.Choice, since int64) {
+// read. It is nil if there are none.
+func (u *undeleter) choiceAfter(ctx context.Context, end int64) (_ *history.Choice, since int64, err error) {
 	floor, head, err := u.Etcd.Bounds(ctx)
 	if err != nil || head <= end {
-		return nil, 0
+		return nil, 0, err
 	}
 	in := history.Input{Then: u.Etcd, Now: u.Etcd, Running: true, Prefix: u.Target.Prefix(), Namespace: u.home()}
 	filter := u.filter
 	filter.Since, filter.Until, filter.MaybeSince, filter.MaybeUntil = max(floor, end)+1, 0, 0, 0
 	l, err := history.Read(ctx, in, filter.Since)
 	if err != nil {
-		return nil, 0
+		return nil, 0, err
 	}
-	later, _ := l.Choose(ctx, filter)
-	return later, filter.Since
+	later, err := l.Choose(ctx, filter)
+	if errors.Is(err, past.ErrNotDeleted) {
+		return nil, 0, nil
+	}
+	return later, filter.Since, err
 }

@@ -97,7 +97,10 @@ func (u *undeleter) planSteps(ctx context.Context, plan *planner.Plan, steps []c
 	plan.Left = slices.DeleteFunc(plan.Left, func(left planner.Left) bool { return left.Reason.HasSuccessor() && stepped[left.Object.Object] })
 	for _, s := range plan.Steps {
 		if s.IsRunningRelease() {
-			plan.Notes = planner.AddNote(plan.Notes, planner.Object{Object: s.Object.Object}, "Helm has not finished this; if it still runs, stop it first")
+			if !u.DryRun && !u.HelmStopped {
+				return refuseRunningHelm(s, u.same())
+			}
+			plan.Notes = planner.AddNote(plan.Notes, planner.Object{Object: s.Object.Object}, "Helm has not finished this, and must no longer run")
 		}
 		if tool, pause := s.Redoer(); tool != "" && s.Acts() && !redone[command.Join(pause)] {
 			redone[command.Join(pause)] = true
@@ -105,6 +108,15 @@ func (u *undeleter) planSteps(ctx context.Context, plan *planner.Plan, steps []c
 		}
 	}
 	return err
+}
+
+// refuseRunningHelm is for a record that is still pending. If Helm goes on after the undo, it marks the earlier revision as superseded,
+// and the release has no deployed one. The cluster doesn't show whether Helm was killed.
+func refuseRunningHelm(record change.Step, same rerun.Line) error {
+	release, _ := history.RecordOf(record.Object.Object)
+	return command.WithHints(fmt.Errorf("nothing was changed, because Helm may still be working on the release %s", release),
+		command.Textf("stop Helm with Ctrl-C, or wait for it; then run this again: %s", same),
+		command.Textf("if you know that it no longer runs: %s", same.Overrule(rerun.Running)))
 }
 
 // beginSteps prepares the run of a job's steps.

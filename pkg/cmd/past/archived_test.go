@@ -2,6 +2,7 @@ package past
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -95,6 +96,8 @@ func TestAnArchiveThatHasStoppedBringsBackNothingOutdated(t *testing.T) {
 	s.put(changed, `/"data": {"color": "red"}`)
 	s.remove(changed, same)
 	s.says(1, "undelete cm/changed"+archive+atOnce, "etcd has a newer state of configmap default/changed", "nothing was changed")
+	listed := regexp.MustCompile(`--since \d+ --until \d+`).FindString(s.says(0, "undelete"+archive, "after the backup"))
+	s.says(1, "undelete "+listed+archive+atOnce, "etcd has a newer state of configmap default/changed")
 	s.says(0, "undelete cm/same"+archive+atOnce)
 	s.want(false, changed)
 	s.compact()

@@ -85,6 +85,9 @@ func viewBesideAccidents(s *render.Screen, list *undo.Deletions) {
 	if list.Sealed > 0 {
 		s.Finding(render.Warn, "", "not shown: "+s.Count(int64(list.Sealed), "object")+" with encrypted labels; --encryption-config reads them")
 	}
+	if list.Undone > 0 {
+		s.Finding(render.Dim, "", "not shown: "+s.Count(int64(list.Undone), "object")+" that an undo has deleted; --all shows them")
+	}
 	if hidden := list.Housekeeping - len(list.Unreturned); hidden > 0 {
 		s.Finding(render.Dim, "", "not shown: "+s.Count(int64(hidden), "object")+" that Kubernetes has cleaned up; --all shows them")
 	}

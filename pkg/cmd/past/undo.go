@@ -45,7 +45,8 @@ If the command is interrupted, run it again. An undo is an action too, and can b
 // undoOptions are the options of "kubectl etcd undo".
 type undoOptions struct {
 	undeleteOptions
-	id history.ActionID
+	id          history.ActionID
+	helmStopped bool
 }
 
 // NewUndoCommand builds "kubectl etcd undo".
@@ -70,13 +71,14 @@ func NewUndoCommand(s *cli.Session) *cobra.Command {
 	flags.StringVar(&o.until, "until", "", "with --since: leave out what was done after this `TIME` or revision")
 	flags.StringVarP(&o.labels, "selector", "l", "", "undo it only for the objects with these `LABELS`, such as app=web")
 	cli.AddCheck(flags, &o.deletesData, rerun.DataLoss, "claims, volumes, namespaces and CRDs that the action created are deleted with their data")
+	cli.AddCheck(flags, &o.helmStopped, rerun.Running, "Helm has not finished the action, and may still run")
 	o.addObject(flags, earlierFile)
 	flags.Lookup("namespace").Usage = "undo it only in this `NAMESPACE` (default all)"
 	flags.BoolVar(&o.throughAPI, "through-api", false, "create deleted objects through the API server, with new UIDs, instead of writing to etcd")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the plan, and change nothing")
 	cli.AddYes(flags, &o.yes)
 	flags.DurationVar(&o.wait, "wait", 0, "`TIME` to wait before the objects are read again (default until they are safe)")
-	declareObject(s, c, "dry-run namespace overrule=data-loss selector since through-api wait", cli.Mode{
+	declareObject(s, c, "dry-run namespace overrule=data-loss overrule=running selector since through-api wait", cli.Mode{
 		Name: "with --since", On: cli.With("since"), Owns: "until",
 	})
 	return c
@@ -140,7 +142,7 @@ func (o *undoOptions) run(ctx context.Context, cluster *connect.Cluster, target 
 			return err
 		}
 	}
-	options.Undoes, options.ID = true, o.id
+	options.Undoes, options.ID, options.HelmStopped = true, o.id, o.helmStopped
 	job, err := undo.Prepare(ctx, options)
 	if err != nil {
 		return explainOrder(err)

@@ -61,6 +61,8 @@ type Listing struct {
 	Housekeeping int `json:"housekeeping"`
 	// Unreturned are those of them that have a controller, which has not created them again. It may never do so.
 	Unreturned []Object `json:"notRecreated,omitempty"`
+	// Undone is how many more objects an undo has deleted, with what followed from that.
+	Undone int `json:"deletedByUndo,omitempty"`
 	// Sealed is how many encrypted objects are left out, because the filter can't read their labels.
 	Sealed int `json:"encrypted,omitempty"`
 	// Orphans match the filter and are missing, but their owner was replaced, or doesn't match.
@@ -120,7 +122,7 @@ func (d *deletion) home() string {
 // Accidents lists the deletions that a filter selects, unless all their objects are back.
 func (l *Log) Accidents(f Filter) Listing {
 	s := l.choose(f, nil)
-	listing := Listing{Accidents: []Accident{}, Housekeeping: s.housekeeping, Sealed: len(s.sealed)}
+	listing := Listing{Accidents: []Accident{}, Housekeeping: s.housekeeping, Undone: s.undone, Sealed: len(s.sealed)}
 	for _, d := range s.orphans {
 		listing.Orphans = append(listing.Orphans, d.object())
 	}

@@ -193,6 +193,9 @@ func (c *Choice) explain(f Filter, s selection, members []*deletion) {
 		c.note("stays deleted because it has a controller, but that has not created it again; to bring it back, name it", s.unreturned)
 		c.Notes = append(c.Notes, Note{Text: "left out as housekeeping: " + etcd.Count(s.housekeeping, "object") + "; --all includes them"})
 	}
+	if s.undone > 0 && f.Names == nil {
+		c.Notes = append(c.Notes, Note{Text: "left out because an undo has deleted them: " + etcd.Count(s.undone, "object") + "; --all includes them"})
+	}
 	if only := c.log.only; only != "" {
 		c.Notes = append(c.Notes, Note{Text: "more than 1 GiB was deleted, so no other namespace than " + only + " was read"})
 	}

@@ -54,6 +54,7 @@ type selection struct {
 	orphans      []*deletion        // the filter matches them or their owner, but that does not come back
 	orphaned     map[*deletion]bool // the same as a set
 	housekeeping int
+	undone       int         // deleted by an undo
 	unreturned   []*deletion // those of the housekeeping that only have a controller, and are still missing
 	remade       []*deletion // those of the housekeeping that only have a controller, and are replaced
 	sealed       []*deletion // encrypted objects, whose labels the filter can't read
@@ -151,12 +152,15 @@ func (s *selection) add(d *deletion, m *membership) {
 	ownerMatters := withOwner || m.Names == nil && m.narrows(d)
 	sameUID := d.meta != nil && last.meta != nil && d.meta.UID == last.meta.UID
 	another, wantedRoot := last != d && !sameUID, d.parent == nil && !d.routine && m.isWanted(d)
+	hidden := !m.All && d.root().routine && m.narrows(d)
 	switch {
 	case m.has(d):
 		s.members, s.tops[d] = append(s.members, d), !m.has(d.parent)
 	case m.cannotReadLabelsOf(d) && (m.Names == nil || m.isNamed(d)):
 		s.sealed = append(s.sealed, d)
-	case !m.All && d.root().routine && m.narrows(d):
+	case hidden && d.root().undone:
+		s.undone++
+	case hidden:
 		s.housekeeping++
 		if d.onlyControlled() && last == d && d.isAbsent() {
 			s.unreturned = append(s.unreturned, d)

@@ -106,13 +106,14 @@ func (c *Cluster) findBeside(ctx context.Context, s *Step, kind string, o regist
 }
 
 // findInside returns the name of an object that somebody else has put into a namespace, or has created of a definition. It
-// passes over the types that the user may not list, and over API groups that don't answer.
+// marks the step if the user may not list a type, or if an API group doesn't answer.
 func (c *Cluster) findInside(ctx context.Context, holder *Step, own ownObjects) (string, error) {
 	lists, err := own.types()
 	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) {
 		return "", fmt.Errorf("find the types of objects: %w", err)
 	}
 	namespace := holder.Name
+	holder.unseen = err != nil && holder.Resource != definitionType
 	if holder.Resource == definitionType {
 		namespace = metav1.NamespaceAll
 	}
@@ -125,6 +126,7 @@ func (c *Cluster) findInside(ctx context.Context, holder *Step, own ownObjects) 
 				continue
 			}
 			other, err := c.findForeign(ctx, resource, namespace, own)
+			holder.unseen = holder.unseen || apierrors.IsForbidden(err)
 			failed := err != nil && !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err)
 			if other != "" || failed {
 				return other, err

@@ -3,10 +3,13 @@ package change
 import (
 	"io"
 	"net/url"
+	"strings"
 	"testing"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
 )
@@ -63,4 +66,18 @@ func TestAReplacementGoesOnIfTheAnswerToItsDeletionIsLost(t *testing.T) {
 		return nil
 	}
 	s.want(s.undo(RunOptions{}, nil), nil, "create fixed")
+}
+
+func TestTheConsentNamesANamespaceThatCannotBeCheckedCompletely(t *testing.T) {
+	for _, forbidden := range []bool{false, true} {
+		s := newSite(t)
+		s.did("Namespace/shop", "", `{}`)
+		s.names.PrependReactor("list", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) {
+			return forbidden, nil, apierrors.NewForbidden(schema.GroupResource{Resource: "configmaps"}, "", nil)
+		})
+		steps, err := s.cluster().Plan(t.Context(), s.steps, PlanOptions{})
+		if err != nil || strings.Contains(steps[0].Risk, "not every type can be listed") != forbidden {
+			t.Errorf("a type is forbidden: %t; the plan is %+v: %v", forbidden, steps, err)
+		}
+	}
 }

@@ -112,6 +112,8 @@ func (c *Cluster) findRisks(ctx context.Context, deletions []*Step) error {
 	owners, places := map[types.UID]*Step{}, map[place]bool{}
 	for _, s := range deletions {
 		switch made, err := registry.Metadata(s.made); {
+		case s.unseen:
+			s.Risk = "all that it holds, which may be somebody else's: not every type can be listed"
 		case s.is("namespaces"):
 			s.Risk = "all that is in it"
 		case s.Resource == definitionType:

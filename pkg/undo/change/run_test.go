@@ -137,9 +137,7 @@ func (s *site) did(path string, states ...string) {
 	s.put(last)
 }
 
-// undo plans and runs the steps. between is called after the plan. It returns the reasons of the objects that are not as they were.
-func (s *site) undo(o RunOptions, between func()) map[string]reason.Code {
-	s.Helper()
+func (s *site) cluster() *Cluster {
 	c := &Cluster{Resource: func(kind schema.GroupVersionKind, namespace string) (dynamic.ResourceInterface, error) {
 		if kind.Kind == "Namespace" {
 			namespace = ""
@@ -150,6 +148,13 @@ func (s *site) undo(o RunOptions, between func()) map[string]reason.Code {
 		only := metav1.APIResource{Name: "configmaps", Namespaced: true, Verbs: []string{"list", "delete"}}
 		return []*metav1.APIResourceList{{GroupVersion: "v1", APIResources: []metav1.APIResource{only}}}, nil
 	}
+	return c
+}
+
+// undo plans and runs the steps. between is called after the plan. It returns the reasons of the objects that are not as they were.
+func (s *site) undo(o RunOptions, between func()) map[string]reason.Code {
+	s.Helper()
+	c := s.cluster()
 	s.writes = nil
 	steps, err := c.Plan(s.Context(), s.steps, PlanOptions{})
 	if err != nil || len(s.writes) > 0 {

@@ -59,6 +59,7 @@ type Step struct {
 	later    []*history.Write // by others, since the action
 	clients  []string         // those of the action
 	orphans  bool             // older objects belong to it, so its replacement keeps what it owns
+	unseen   bool             // it may hold objects of types that can't be listed
 	removed  removed
 	release  string // the Helm release that has installed it, as NAMESPACE/NAME
 	asked    bool   // its deletion was requested, perhaps without an answer

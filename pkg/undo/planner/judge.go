@@ -183,7 +183,7 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[ServiceUse]strin
 	}
 	risky := []string{"pods", "services", "endpoints", "endpointslices", "persistentvolumeclaims", "persistentvolumes"}
 	inside := o.Group == "" && slices.Contains(risky, o.Resource)
-	judged := o.Group == "" && slices.Contains([]string{"secrets", "jobs", "nodes"}, o.Resource)
+	judged := o.Group == "" && slices.Contains([]string{"secrets", "jobs", "nodes", "statefulsets"}, o.Resource)
 	switch {
 	case o.Meta == nil && inside:
 		return &Left{Reason: reason.Of(reason.EncryptedRisky)}, nil
@@ -203,6 +203,10 @@ func (w *world) judge(ctx context.Context, o *Object, taken map[ServiceUse]strin
 		return w.judgeNode(ctx, object)
 	case "jobs":
 		return judgeJob(object, time.Now())
+	case "statefulsets":
+		if !w.target.Cancels && isHeldByPartition(object) {
+			return &Left{Reason: reason.Of(reason.RolloutHeld)}, nil
+		}
 	case "endpoints":
 		if made, err := w.hasSelector(ctx, o); err != nil || made {
 			return &Left{Reason: reason.Of(reason.MadeByService)}, err
@@ -307,6 +311,14 @@ func judgePod(pod *unstructured.Unstructured) *Left {
 		return &Left{Reason: reason.Of(reason.PodEnded)}
 	}
 	return &Left{Reason: reason.Of(reason.PodRunsOnce, policy), NeedsNewUID: true}
+}
+
+// isHeldByPartition reports whether some of a StatefulSet's Pods have an older template. Only its status names that, and a copy has none.
+func isHeldByPartition(set *unstructured.Unstructured) bool {
+	partition, _, _ := unstructured.NestedInt64(set.Object, "spec", "updateStrategy", "rollingUpdate", "partition")
+	current, _, _ := unstructured.NestedString(set.Object, "status", "currentRevision")
+	update, _, _ := unstructured.NestedString(set.Object, "status", "updateRevision")
+	return partition > 0 && current != update
 }
 
 // judgeJob leaves out a finished Job that Kubernetes deletes within a minute, because of its ttlSecondsAfterFinished.

@@ -63,9 +63,7 @@ func (w *world) notesOf(ctx context.Context, o *Object) (texts []string, err err
 			texts = append(texts, "what the finalizer "+finalizer+" deleted outside of the cluster does not come back")
 		}
 	}
-	watched := []string{
-		"services", "jobs", "cronjobs", "statefulsets", "validatingwebhookconfigurations", "mutatingwebhookconfigurations", "apiservices", DefinitionType,
-	}
+	watched := []string{"services", "jobs", "cronjobs", "validatingwebhookconfigurations", "mutatingwebhookconfigurations", "apiservices", DefinitionType}
 	custom := o.Group != "" && o.Resource != "apiservices" && o.Resource != DefinitionType
 	if !slices.Contains(watched, o.Resource) || custom {
 		return texts, nil
@@ -82,11 +80,6 @@ func (w *world) notesOf(ctx context.Context, o *Object) (texts []string, err err
 	case "jobs":
 		if !IsFinishedJob(object) {
 			texts = append(texts, "was running, and starts again")
-		}
-	case "statefulsets":
-		partition, _, _ := unstructured.NestedInt64(object.Object, "spec", "updateStrategy", "rollingUpdate", "partition")
-		if partition > 0 && !w.target.Cancels { // a copy has no status, which names the template of the other Pods
-			texts = append(texts, "has a partition, but as a copy it gives all its Pods the newest template")
 		}
 	case "cronjobs":
 		texts = append(texts, "may start at once, if it missed a run")

@@ -57,6 +57,7 @@ const (
 	OwnerReplaced
 	OwnerStaysDeleted
 	PodRunsOnce
+	RolloutHeld
 	AddressTaken
 	PodRangeTaken
 	VolumeGone
@@ -161,6 +162,7 @@ var texts = map[Code]string{
 	OwnerReplaced:     "its owner, {1} {2}, has a new UID",
 	OwnerStaysDeleted: "its owner does not come back",
 	PodRunsOnce:       "a Pod with restartPolicy {1} does not start again",
+	RolloutHeld:       "a partition was holding its rollout, and a copy would give all its Pods the newest template",
 	AddressTaken:      "its {1} belongs to {2} now",
 	PodRangeTaken:     "its range of Pod addresses {1} belongs to Node {2} now; restart its kubelet to register it again",
 	VolumeGone:        "its volume {1} no longer exists",

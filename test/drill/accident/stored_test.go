@@ -70,12 +70,48 @@ func (c *cluster) playUndoneCreation(t *testing.T) {
 	if out, ok := c.run(t, undo...); ok || !strings.Contains(out, "new/bobs would be deleted with it") {
 		t.Fatal("the undo doesn't spare somebody else's object")
 	}
-	if out, _ := c.run(t, "undelete", "-n", "new"); !strings.Contains(out, "nothing is missing") {
+	if out, _ := c.run(t, "undelete", "-n", "new"); !strings.Contains(out, "nothing is missing") || !strings.Contains(out, "an undo has deleted") {
 		t.Error("the list takes the undo for an accident")
 	}
 	c.Kubectl(t, "", "delete", "configmap", "bobs", "-n", "new")
 	if _, ok := c.run(t, undo...); !ok || c.Kubectl(t, "", "get", "namespace", "new", "--ignore-not-found") != "" {
 		t.Error("the empty namespace is not deleted")
+	}
+}
+
+// playPendingRelease undoes an installation that Helm has not finished.
+func (c *cluster) playPendingRelease(t *testing.T) {
+	time.Sleep(pause)
+	undo := []string{"undo", "--since", fmt.Sprint(c.advance(t) + 1), "-n", "forms", "--yes"}
+	c.Kubectl(t, pendingRecord, "create", "-f", "-", "-n", "forms", "--field-manager=helm")
+	records := func() string {
+		return c.Kubectl(t, "", "get", "secrets", "-l", "owner=helm", "-n", "forms", "-o", "name")
+	}
+	if out, ok := c.run(t, undo...); ok || !strings.Contains(out, "--overrule running") || records() == "" {
+		t.Fatal("the undo doesn't wait for Helm")
+	}
+	if _, ok := c.run(t, append(undo, "--overrule", "running")...); !ok || records() != "" {
+		t.Error("the record of a Helm that was killed stays")
+	}
+}
+
+// playHeldRollout deletes a StatefulSet in the middle of a staged update. Only with its status does it stay there.
+func (c *cluster) playHeldRollout(t *testing.T) {
+	const held = `{"spec": {"replicas": 1, "updateStrategy": {"rollingUpdate": {"partition": 1}}}}`
+	c.Kubectl(t, "", "create", "serviceaccount", "db", "-n", "forms")
+	c.Kubectl(t, "", "set", "serviceaccount", "statefulset/db", "db", "-n", "forms")
+	c.Kubectl(t, "", "patch", "statefulset/db", "-p", held, "-n", "forms")
+	c.Kubectl(t, "", "wait", "statefulset/db", "--for=jsonpath={.status.replicas}=1", "-n", "forms")
+	c.Kubectl(t, "", "set", "image", "statefulset/db", "db=canary", "-n", "forms")
+	generation := c.Kubectl(t, "", "get", "statefulset/db", "-n", "forms", "-o", "jsonpath={.metadata.generation}")
+	c.Kubectl(t, "", "wait", "statefulset/db", "--for=jsonpath={.status.observedGeneration}="+generation, "-n", "forms")
+	c.Kubectl(t, "", "delete", "statefulset/db", "-n", "forms")
+	undelete := []string{"undelete", "statefulset/db", "-n", "forms", "--yes"}
+	if out, ok := c.run(t, append(undelete, "--through-api")...); ok || !strings.Contains(out, "partition") {
+		t.Fatal("a copy gives every Pod the newest template")
+	}
+	if _, ok := c.run(t, undelete...); !ok {
+		t.Error("it doesn't come back in etcd")
 	}
 }
 
@@ -86,12 +122,16 @@ func TestStoredForms(t *testing.T) {
 	eachSeed(t, []uint64{1}, func(uint64) bool { return true }, func(t *testing.T, c *cluster, _ uint64) {
 		c.playStoredForms(t)
 		c.playUndoneCreation(t)
+		c.playPendingRelease(t)
+		c.playHeldRollout(t)
 	})
 }
 
 const (
 	claimTemplate = `{"apiVersion": "resource.k8s.io/v1", "kind": "ResourceClaimTemplate", "metadata": {"name": "gpu"},
 		"spec": {"spec": {"devices": {"requests": [{"name": "a", "exactly": {"deviceClassName": "gpu.example.com"}}]}}}}`
+	pendingRecord = `{"apiVersion": "v1", "kind": "Secret", "type": "helm.sh/release.v1", "metadata": {"name": "sh.helm.release.v1.web.v1",
+		"labels": {"owner": "helm", "name": "web", "version": "1", "status": "pending-install"}}}`
 	shrinkingSet = `{"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db"}, "spec": {
 		"replicas": 0, "persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"}, "selector": {"matchLabels": {"app": "db"}},
 		"template": {"metadata": {"labels": {"app": "db"}}, "spec": {"containers": [{"name": "db", "image": "db"}]}}}}`
