@@ -3,7 +3,6 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -11,7 +10,15 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/kubectl-etcd/kubectl-etcd/test/controlplane"
+)
+
+const (
+	comparedCount = 2000
+	// manyPrograms share the work that is not timed, because kubectl limits its own rate.
+	manyPrograms = 8
 )
 
 // BenchmarkUndo compares the undo of a change to many ConfigMaps with kubectl apply of their old manifests.
@@ -20,7 +27,7 @@ func BenchmarkUndo(b *testing.B) {
 	if out, err := exec.CommandContext(b.Context(), "go", "build", "-o", plugin, "../../cmd/kubectl-etcd").CombinedOutput(); err != nil {
 		b.Fatalf("build: %v\n%s", err, out)
 	}
-	for _, count := range []int{2000, 20_000} {
+	for _, count := range []int{comparedCount, 10 * comparedCount} {
 		b.Run(fmt.Sprint(count), func(b *testing.B) { benchUndo(b, plugin, count) })
 	}
 }
@@ -36,19 +43,28 @@ func benchUndo(b *testing.B, plugin string, count int) {
 		usage, _ := command.ProcessState.SysUsage().(*syscall.Rusage)
 		return out, time.Since(began), float64(usage.Maxrss) / 1024
 	}
-	apply := func(value string) time.Duration {
+	apply := func(value string, programs int) time.Duration {
 		const object = `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c%d"}, "data": {"version": %q, "text": %q}}`
-		var manifest strings.Builder
-		for i := range count {
-			fmt.Fprintf(&manifest, object, i, value, strings.Repeat("x", 1000))
+		var group errgroup.Group
+		began := time.Now()
+		for part := range programs {
+			var manifest strings.Builder
+			for i := part; i < count; i += programs {
+				fmt.Fprintf(&manifest, object, i, value, strings.Repeat("x", 1000))
+			}
+			kubectl := c.Command(b.Context(), c.KubectlPath(), "apply", "-f", "-")
+			kubectl.Stdin = strings.NewReader(manifest.String())
+			group.Go(kubectl.Run)
 		}
-		file := filepath.Join(b.TempDir(), "manifest.json")
-		failOn(b, os.WriteFile(file, []byte(manifest.String()), 0o600))
-		_, took, _ := run(c.KubectlPath(), "apply", "-f", file)
-		return took
+		failOn(b, group.Wait())
+		return time.Since(began)
 	}
-	apply("old")
-	applied := apply("new") // as much work as the way back
+	apply("old", manyPrograms)
+	programs := 1
+	if count > comparedCount {
+		programs = manyPrograms
+	}
+	applied := apply("new", programs) // as much work as the way back
 
 	out, _, _ := run(plugin, "history", "-n", "default", "-o", "json", "--endpoints", c.Endpoint)
 	var list struct{ Actions []struct{ ID string } }
@@ -59,5 +75,7 @@ func benchUndo(b *testing.B, plugin string, count int) {
 	}
 	b.ReportMetric(undone.Seconds(), "s/undo")
 	b.ReportMetric(megabytes, "MB/undo")
-	b.ReportMetric(undone.Seconds()/applied.Seconds(), "undo/apply")
+	if programs == 1 {
+		b.ReportMetric(undone.Seconds()/applied.Seconds(), "undo/apply")
+	}
 }
