@@ -107,9 +107,11 @@ func (c *cluster) playHeldRollout(t *testing.T) {
 	c.Kubectl(t, "", "wait", "statefulset/db", "--for=jsonpath={.status.observedGeneration}="+generation, "-n", "forms")
 	c.Kubectl(t, "", "delete", "statefulset/db", "-n", "forms")
 	undelete := []string{"undelete", "statefulset/db", "-n", "forms", "--yes"}
-	if out, ok := c.run(t, append(undelete, "--through-api")...); ok || !strings.Contains(out, "partition") {
+	c.operator = c.Kubeconfig // it shows no etcd
+	if out, ok := c.run(t, undelete...); ok || !strings.Contains(out, "partition") {
 		t.Fatal("a copy gives every Pod the newest template")
 	}
+	c.operator = ""
 	if _, ok := c.run(t, undelete...); !ok {
 		t.Error("it doesn't come back in etcd")
 	}
