@@ -17,7 +17,7 @@ import (
 
 const (
 	comparedCount = 2000
-	// manyPrograms share the work that is not timed, because kubectl limits its own rate.
+	// manyPrograms share the work that is not timed.
 	manyPrograms = 8
 )
 
@@ -27,12 +27,13 @@ func BenchmarkUndo(b *testing.B) {
 	if out, err := exec.CommandContext(b.Context(), "go", "build", "-o", plugin, "../../cmd/kubectl-etcd").CombinedOutput(); err != nil {
 		b.Fatalf("build: %v\n%s", err, out)
 	}
-	for _, count := range []int{comparedCount, 10 * comparedCount} {
-		b.Run(fmt.Sprint(count), func(b *testing.B) { benchUndo(b, plugin, count) })
+	b.Run("client-side", func(b *testing.B) { benchUndo(b, plugin, comparedCount, "--server-side=false") })
+	for _, count := range []int{comparedCount, 10 * comparedCount} { // kubectl would need an hour for that many patches of its own
+		b.Run(fmt.Sprint("server-side-", count), func(b *testing.B) { benchUndo(b, plugin, count, "--server-side") })
 	}
 }
 
-func benchUndo(b *testing.B, plugin string, count int) {
+func benchUndo(b *testing.B, plugin string, count int, side string) {
 	c := controlplane.Start(b, controlplane.Selected(), "--etcd-compaction-interval=0")
 	run := func(program string, args ...string) (out []byte, took time.Duration, megabytes float64) {
 		command, began := c.Command(b.Context(), program, args...), time.Now()
@@ -52,7 +53,7 @@ func benchUndo(b *testing.B, plugin string, count int) {
 			for i := part; i < count; i += programs {
 				fmt.Fprintf(&manifest, object, i, value, strings.Repeat("x", 1000))
 			}
-			kubectl := c.Command(b.Context(), c.KubectlPath(), "apply", "-f", "-")
+			kubectl := c.Command(b.Context(), c.KubectlPath(), "apply", side, "-f", "-")
 			kubectl.Stdin = strings.NewReader(manifest.String())
 			group.Go(kubectl.Run)
 		}
