@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -48,6 +49,11 @@ func (u *undeleter) report(e writer.Event) {
 	case writer.EventStatusFailed:
 		u.User.Warn(warning.Shortfall("the status of %s could not be written back: %s", planner.NameSome(e.Objects), etcd.Shorten(e.Err)))
 	case writer.EventManagersKept:
+		if apiwrite.MayPass(e.Err) {
+			u.User.Warn(warning.Shortfall("the new objects lack their field managers, so the next server-side apply may fail: %s; run this again: %s",
+				etcd.Shorten(e.Err), u.same()))
+			return
+		}
 		u.User.Warn(warning.Advisory(warning.Next, "%s still manages fields of the new objects, so the next server-side apply may need --force-conflicts: %s",
 			writer.FieldManager, etcd.Shorten(e.Err)))
 	case writer.EventResourcesUnread:

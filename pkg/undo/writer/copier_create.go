@@ -180,7 +180,11 @@ func (c *copier) meet(ctx context.Context, client dynamic.ResourceInterface, it 
 	if err != nil {
 		return err
 	}
-	it.left = new(it.CompareWithSuccessor(past.KeyValue{Value: value}, false))
+	left := it.CompareWithSuccessor(past.KeyValue{Value: value}, false)
+	owesFields := apiwrite.IsUnfinished(managers) && apiwrite.HasTakenFields(apiwrite.FieldManager, there, old)
+	if left.Reason.Code != reason.ExistsAgain || !owesFields { // or else it is the copy of an earlier command, which wrapUp completes
+		it.left = &left
+	}
 	c.arrive(it, there)
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/retry"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/apiwrite"
@@ -74,7 +75,8 @@ func (a API) giveBackAll(ctx context.Context, objects []planner.Object, unfinish
 	group.SetLimit(16)
 	for i, o := range objects {
 		group.Go(func() error {
-			if err := a.giveBack(ctx, o, unfinished[o.UID]); err != nil && !apierrors.IsNotFound(err) {
+			err := retry.OnError(retry.DefaultBackoff, apiwrite.MayPass, func() error { return a.giveBack(ctx, o, unfinished[o.UID]) })
+			if err != nil && !apierrors.IsNotFound(err) {
 				errs[i] = fmt.Errorf("%s: %w", o, err)
 			}
 			if apiwrite.IsUnanswered(errs[i]) {

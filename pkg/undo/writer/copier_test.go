@@ -373,6 +373,28 @@ func TestARepeatWritesTheStatusThatACopyLacks(t *testing.T) {
 	})
 }
 
+func TestARepeatGivesACopyItsManagersDespiteAFailedRequest(t *testing.T) {
+	managedBy := func(manager string) *unstructured.Unstructured {
+		thing := Thing("Deployment/web")
+		thing.SetManagedFields([]metav1.ManagedFieldsEntry{{Manager: manager, FieldsV1: metav1.NewFieldsV1(`{"f:spec":{"f:replicas":{}}}`)}})
+		return thing
+	}
+	onCopySite(t, "after a kill", func(t *testing.T, s *CopySite) {
+		s.Put(managedBy(FieldManager))
+		reads := 0
+		s.Refuse = func(request string) error {
+			if request == "get web" {
+				reads++
+			}
+			return map[int]error{2: errElection}[reads] // the first has found the copy
+		}
+		wantOutcome(t, s.copy(managedBy("helm")).outcome(), 1, nil)
+		if entries := s.Get("Deployment/web").GetManagedFields(); len(entries) != 1 || entries[0].Manager != "helm" {
+			t.Errorf("the managers are %v", entries)
+		}
+	})
+}
+
 func TestHelmRecordsComeBackOnlyWithTheirRelease(t *testing.T) {
 	const first, second, other = "sh.helm.release.v1.app.v9", "sh.helm.release.v1.app.v10", "sh.helm.release.v1.other.v1"
 	things := []*unstructured.Unstructured{Thing("Secret/" + first), Thing("Secret/" + second), Thing("Secret/" + other), Thing("Deployment/web")}
