@@ -38,7 +38,7 @@ func checkBodyHead(b []byte) error {
 	if checksum(b[:12]) != binary.BigEndian.Uint32(b[12:]) {
 		return damaged("checksum of its first bytes")
 	}
-	if err := checkVersion(binary.BigEndian.Uint16(b[8:])); err != nil {
+	if err := checkVersion(binary.BigEndian.Uint16(b[8:]), Version); err != nil {
 		return err
 	}
 	if b[10] != 0 || b[11] != 0 {
@@ -86,7 +86,7 @@ func (s *span) add(record Record) {
 	case Change:
 		s.last, s.lastTime = r.Revision, r.Upper.UnixNano()
 		if s.first == 0 {
-			s.first, s.firstTime = s.last, s.lastTime
+			s.first, s.firstTime = r.First(), s.lastTime
 		}
 	case Progress:
 		s.lastTime = r.Time.UnixNano()
@@ -178,7 +178,7 @@ func (s *Summary) add(record Record) {
 	case Change:
 		s.Last, s.LastTime = r.Revision, moment(r.Upper.UnixNano())
 		if s.First == 0 {
-			s.First, s.FirstTime = s.Last, s.LastTime
+			s.First, s.FirstTime = r.First(), s.LastTime
 		}
 		s.Events += int64(len(r.Events))
 	case Progress:

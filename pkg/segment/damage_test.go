@@ -82,7 +82,7 @@ func TestVersion(t *testing.T) {
 	if _, _, err := readAll(bytes.NewReader(body)); !errors.Is(err, ErrVersion) || errors.Is(err, ErrDamaged) {
 		t.Errorf("a newer body: %v", err)
 	}
-	for version, want := range map[uint16]error{Version + 1: ErrVersion, 0: ErrDamaged} {
+	for version, want := range map[uint16]error{SparseVersion + 1: ErrVersion, 0: ErrDamaged} {
 		e := bytes.Clone(object[:head-32])
 		binary.BigEndian.PutUint16(e[8:], version)
 		sum := digestOf(e)

@@ -21,6 +21,8 @@ type Envelope struct {
 	// Timeline is the archive's name of the unbroken history that the changes belong to.
 	Timeline string
 	Writer   WriterID
+	// Sparse means that the changes were read through an API server, which doesn't show every revision.
+	Sparse bool
 	// Summary is the body's summary, except that Attestation may come from an earlier segment: it is the last one that
 	// the writer knew.
 	Summary Summary
@@ -59,7 +61,7 @@ const (
 
 // Validate returns an error if a field has an impossible value.
 func (e *Envelope) Validate() error {
-	for _, check := range []func() error{e.Summary.validate, e.Identity.validate, e.Body.validate} {
+	for _, check := range []func() error{e.validateSummary, e.Identity.validate, e.Body.validate} {
 		if err := check(); err != nil {
 			return fmt.Errorf("envelope: %w", err)
 		}
@@ -73,11 +75,12 @@ func (e *Envelope) Validate() error {
 	return nil
 }
 
-func (s Summary) validate() error {
+func (e *Envelope) validateSummary() error {
+	s := e.Summary
 	switch {
 	case s.First < 1 || s.Last < s.First:
 		return fmt.Errorf("revisions %d to %d", s.First, s.Last)
-	case s.Events <= int64(s.Last-s.First), s.Size < s.Events:
+	case s.Events < 1, !e.Sparse && s.Events <= int64(s.Last-s.First), s.Size < s.Events:
 		return fmt.Errorf("%d events in %d bytes", s.Events, s.Size)
 	case s.LastTime.Before(s.FirstTime):
 		return fmt.Errorf("time goes back from %s to %s", stamp(s.FirstTime), stamp(s.LastTime))
@@ -163,8 +166,11 @@ func (e *Envelope) appendSigned(b []byte) []byte {
 		}
 	}
 	s, hash := e.Summary, e.Summary.Attestation
-	b = append(b, envelopeMagic...)
-	b = binary.BigEndian.AppendUint16(b, Version)
+	version := uint16(Version)
+	if e.Sparse {
+		version = SparseVersion
+	}
+	b = binary.BigEndian.AppendUint16(append(b, envelopeMagic...), version)
 	b = append(b, 0, 0)
 	b = binary.BigEndian.AppendUint32(b, uint32(e.size()))
 	put64(int64(s.First), int64(s.Last), s.FirstTime.UnixNano(), s.LastTime.UnixNano(), s.Events, s.Size, e.Body.Size)
@@ -222,7 +228,7 @@ func (e *Envelope) UnmarshalBinary(b []byte) error {
 	if sha256.Sum256(b[:body]) != Digest(b[body:]) {
 		return damaged("its checksum")
 	}
-	if err := checkVersion(binary.BigEndian.Uint16(b[8:])); err != nil {
+	if err := checkVersion(binary.BigEndian.Uint16(b[8:]), SparseVersion); err != nil {
 		return err
 	}
 	decoded, ok := parseEnvelope(b[:body])
@@ -256,6 +262,7 @@ func parseEnvelope(b []byte) (e Envelope, ok bool) {
 	}
 	e.Body = Body{Size: at64(64), SHA256: Digest(b[72:104])}
 	e.Before = Digest(b[136:168])
+	e.Sparse = binary.BigEndian.Uint16(b[8:]) == SparseVersion
 	e.Identity.Cluster = ID(at64(168))
 	e.Writer = WriterID(binary.BigEndian.Uint32(b[176:]))
 	members, uid, timeline, signature := int(b[208]), int(b[209]), int(b[210]), int(b[211])

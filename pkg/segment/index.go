@@ -49,7 +49,7 @@ type IndexPart struct {
 // Add adds the next change, which must be valid.
 func (p *IndexPart) Add(c Change) {
 	if p.First == 0 {
-		p.First = c.Revision
+		p.First = c.First()
 	}
 	p.Last = c.Revision
 	for _, event := range c.Events {

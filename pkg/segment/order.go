@@ -34,7 +34,7 @@ func (o *order) admit(record Record) error {
 
 func (o *order) admitChange(c Change) error {
 	switch {
-	case o.last != 0 && c.Revision != o.last+1:
+	case o.last != 0 && c.First() != o.last+1:
 		return fmt.Errorf("revision %d follows %d", c.Revision, o.last)
 	case c.Revision <= o.progress:
 		return fmt.Errorf("revision %d follows a progress of %d", c.Revision, o.progress)

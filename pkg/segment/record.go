@@ -19,6 +19,8 @@ type Record interface {
 // Change is everything that one revision did.
 type Change struct {
 	Revision Revision
+	// Skipped is how many revisions just before this one have no change. It is 0 unless the segment is [Envelope.Sparse].
+	Skipped Revision
 	// Lower and Upper are the earliest and the latest time of the commit, by the writer's clock:
 	// the time of the last answer without the revision, and of the one that brought it.
 	Lower, Upper time.Time
@@ -26,6 +28,9 @@ type Change struct {
 	// those from 0 without gaps, so the index of an event is its sub revision.
 	Events []Event
 }
+
+// First returns the first revision that the change accounts for.
+func (c Change) First() Revision { return c.Revision - c.Skipped }
 
 // Event is what a revision did to one key.
 type Event struct {
@@ -77,7 +82,7 @@ func (c Change) Validate() error {
 }
 
 func (c Change) validate() error {
-	if c.Revision < 1 {
+	if c.Revision < 1 || c.Skipped < 0 || c.First() < 1 {
 		return errors.New("not above 0")
 	}
 	if err := errors.Join(validateTime(c.Lower), validateTime(c.Upper)); err != nil {

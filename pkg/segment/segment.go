@@ -21,8 +21,12 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 )
 
-// Version is the version of the format that this package writes, and the newest that it reads.
-const Version = 1
+const (
+	// Version is that of a body, and of the envelope of an etcd's changes.
+	Version = 1
+	// SparseVersion is that of an envelope that is [Envelope.Sparse].
+	SparseVersion = 2
+)
 
 const (
 	// blockSize is the size limit of a block's records in bytes, uncompressed. Only a single
@@ -50,10 +54,10 @@ func damaged(format string, args ...any) error {
 }
 
 // checkVersion checks a version whose checksum is right.
-func checkVersion(version uint16) error {
+func checkVersion(version, newest uint16) error {
 	switch {
-	case version > Version:
-		return fmt.Errorf("%w: version %d, this program knows 1 to %d", ErrVersion, version, Version)
+	case version > newest:
+		return fmt.Errorf("%w: version %d, this program knows 1 to %d", ErrVersion, version, newest)
 	case version < 1:
 		return damaged("version %d", version)
 	}

@@ -16,6 +16,7 @@ const (
 	kindProgress kind = 4
 	kindCompact  kind = 5
 	kindHash     kind = 6
+	kindSkip     kind = 7 // a change after revisions without one
 )
 
 // cursor is the previous change of the block, relative to which the next one is encoded. It is zero
@@ -31,7 +32,11 @@ const minEvent = 4
 
 func (c Change) append(b []byte, at *cursor) []byte {
 	upper := c.Upper.UnixNano()
-	b = append(b, byte(kindChange))
+	if c.Skipped > 0 {
+		b = binary.AppendUvarint(append(b, byte(kindSkip)), uint64(c.Skipped))
+	} else {
+		b = append(b, byte(kindChange))
+	}
 	b = binary.AppendUvarint(b, uint64(c.Revision-at.revision))
 	b = binary.AppendUvarint(b, uint64(upper-at.upper))
 	b = binary.AppendUvarint(b, uint64(upper-c.Lower.UnixNano()))
@@ -53,7 +58,7 @@ func (e Event) append(b []byte) []byte {
 
 // size returns about how many bytes append appends, and never fewer.
 func (c Change) size() int {
-	size := 1 + 4*binary.MaxVarintLen64
+	size := 1 + 5*binary.MaxVarintLen64
 	for _, event := range c.Events {
 		size += binary.MaxVarintLen32 + len(event.Record)
 	}
@@ -109,7 +114,9 @@ func (r *records) next() (Record, error) {
 	var record Record
 	switch kind(r.uvarint()) {
 	case kindChange:
-		record = r.change()
+		record = r.change(0)
+	case kindSkip:
+		record = r.change(Revision(r.uvarint()))
 	case kindLease:
 		record = Lease{LeaseID(r.varint()), int64(r.uvarint())}
 	case kindLeases:
@@ -129,11 +136,11 @@ func (r *records) next() (Record, error) {
 	return record, nil
 }
 
-func (r *records) change() Change {
+func (r *records) change(skipped Revision) Change {
 	r.at.revision += Revision(r.uvarint())
 	r.at.upper += int64(r.uvarint())
 	lower := r.at.upper - int64(r.uvarint())
-	c := Change{Revision: r.at.revision, Lower: moment(lower), Upper: moment(r.at.upper)}
+	c := Change{Revision: r.at.revision, Skipped: skipped, Lower: moment(lower), Upper: moment(r.at.upper)}
 	c.Events = r.readEvents(r.uvarint())
 	return c
 }
