@@ -29,6 +29,8 @@ type Report struct {
 	// Flush is the longest time that a change may wait, and Every the time between full backups.
 	Flush time.Duration `json:"flush"`
 	Every time.Duration `json:"every"`
+	// Unrecorded are the types that a recording can't read now.
+	Unrecorded []string `json:"unrecorded,omitempty"`
 	// ProveEvery is the time between two proofs; 0 if they are off.
 	ProveEvery time.Duration `json:"proveEvery,omitempty"`
 

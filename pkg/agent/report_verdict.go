@@ -9,7 +9,7 @@ import (
 // Facts returns what a writer's report says about its backup.
 func (r Report) Facts() verdict.Facts {
 	w := &verdict.Writer{
-		Flush: r.Flush, Every: r.Every, Problem: r.Problem, Gap: r.GapAge, NotPruned: r.NotPruned,
+		Flush: r.Flush, Every: r.Every, Problem: r.Problem, Gap: r.GapAge, NotPruned: r.NotPruned, Unrecorded: r.Unrecorded,
 		IsCopy: r.IsCopy, OtherWriter: r.OtherWriter, Disagree: r.Disagree,
 	}
 	if r.Stored != nil {

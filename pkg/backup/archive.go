@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -14,6 +15,8 @@ import (
 type ArchiveOptions struct {
 	Archive *store.Archive
 	Sources []etcd.Source
+	// Recorder is read in place of Sources, unless it is nil. The archive is then a recording, and must be encrypted.
+	Recorder *apiserver.Recorder
 	// KubeSystemUID is the UID of the namespace kube-system, which identifies a Kubernetes cluster.
 	// If it is empty, it is read from etcd, where that is possible. If the archive is that of the main etcd, and
 	// etcd has another UID, the error is store.ErrOtherCluster.

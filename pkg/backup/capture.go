@@ -91,6 +91,8 @@ type CaptureEvent struct {
 	Head segment.Revision
 	// Missed is set with Connected if the changes of so many revisions are read from a snapshot.
 	Missed int64
+	// Failing is set with Connected. It has the types that a recording can't read.
+	Failing []string
 	// Attested is a hash on which Agree of Voters members agree.
 	Attested segment.Hash
 	Agree    int

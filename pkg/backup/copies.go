@@ -134,6 +134,8 @@ type company struct {
 	other     string // Notice.OtherWriter
 	keepAll   bool   // Notice.KeepAll
 	unsettled bool   // it may change without a new timeline
+	// superseded means that this is a recording, and that readers take a newer timeline, whose writer has stopped.
+	superseded bool
 }
 
 func (s *session) knownCompany() *company { return cmp.Or(s.company.Load(), &company{}) }
@@ -157,6 +159,10 @@ func (s *session) companyIn(all []*store.Contents) (c company) {
 		default:
 			c.unsettled = true
 		}
+	}
+	if current := store.Current(all); s.timeline.IsRecording() && current != nil && current.Timeline.Opened.After(s.document.Opened) {
+		_, end := current.Latest()
+		c.superseded, c.unsettled = s.since(end) > stillWrites, true
 	}
 	c.keepAll = c.keepAll || isCopy
 	c.unsettled = c.unsettled || isCopy || c.other != ""

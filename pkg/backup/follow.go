@@ -60,7 +60,8 @@ func TakeBase(ctx context.Context, options ArchiveOptions) (*BaseNotice, error) 
 func Follow(ctx context.Context, options ArchiveOptions) error {
 	options.Snapshot.background = true
 	s := newSession(options)
-	if s.options.Growth == nil {
+	s.follows = true
+	if s.options.Growth == nil && s.options.Recorder == nil {
 		s.options.Growth = &Growth{}
 		defer s.options.Growth.Track(ctx, func() []etcd.Source { return options.Sources }, s.options.Flush)()
 	}
@@ -109,6 +110,8 @@ const (
 // session is one run of a writer on an archive.
 type session struct {
 	options  ArchiveOptions
+	origin   origin
+	follows  bool // it captures changes too
 	writer   segment.WriterID
 	identity identity
 	began    time.Time   // of the last locate
@@ -142,7 +145,9 @@ func newSession(options ArchiveOptions) *session {
 	options = options.withDefaults()
 	durable.SweepTemp(options.ScratchDir, options.Now())
 	options.OnNotice = oneAtATime(options.OnNotice)
-	return &session{options: options, writer: segment.WriterID(options.Random()), started: options.Now().Truncate(time.Millisecond)}
+	s := &session{options: options, writer: segment.WriterID(options.Random()), started: options.Now().Truncate(time.Millisecond)}
+	s.origin = originOf(s)
+	return s
 }
 
 // oneAtATime returns a function that several goroutines may call.
@@ -157,7 +162,7 @@ func oneAtATime(notify func(Notice)) func(Notice) {
 
 // canRestart reports whether the capture can start again after err, with a new base.
 func (s *session) canRestart(err error) bool {
-	for _, one := range []error{ErrFork, ErrCompacted, ErrFarBehind, segment.ErrTooLarge} {
+	for _, one := range []error{ErrFork, ErrCompacted, ErrFarBehind, segment.ErrTooLarge, errSuperseded} {
 		if errors.Is(err, one) {
 			return s.options.Every > 0
 		}
@@ -211,9 +216,7 @@ func (s *session) work(ctx context.Context, rec *recorder) error {
 	}
 	take := s.identity.guard(rec.take)
 	group, ctx := errgroup.WithContext(ctx)
-	options := s.captureOptions(ctx, s.options.Flush, s.captureEvent)
-	options.Hashes, options.Now = true, s.options.Now
-	group.Go(func() error { return Capture(ctx, s.point, options, take) })
+	group.Go(func() error { return s.origin.capture(ctx, take) })
 	group.Go(func() error { return s.flush(ctx, rec) })
 	group.Go(func() error { return s.up.run(ctx) })
 	group.Go(func() error { return s.inheritLater(ctx) })

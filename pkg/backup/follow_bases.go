@@ -85,7 +85,11 @@ func (s *session) bases(ctx context.Context) error {
 			pause = min(2*pause, s.options.Every)
 			continue
 		}
-		due, pause = began.Add(s.options.Every), min(baseRetry, s.options.Every)
+		if recorded := notice.Info.Recorded; recorded != nil && len(recorded.Failed) > 0 {
+			due, pause = s.options.Now().Add(pause), min(2*pause, s.options.Every)
+		} else {
+			due, pause = began.Add(s.options.Every), min(baseRetry, s.options.Every)
+		}
 		if s.state == undecided {
 			s.state = decided
 			before := s.tip.before
@@ -134,6 +138,9 @@ func (s *session) awaitBase(ctx context.Context, due time.Time) error {
 			return nil
 		case <-look:
 			_ = s.lookAround(ctx) // the uploads report a store that fails
+			if s.knownCompany().superseded {
+				return errSuperseded
+			}
 			look = time.After(lookEvery)
 		case <-check:
 			if s.lostFooting(ctx) {

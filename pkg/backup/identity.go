@@ -118,7 +118,7 @@ func (id identity) guard(take func(segment.Record) error) func(segment.Record) e
 // etcd, and an error if the writer would weaken the archive's protection. It writes nothing.
 // TakeBase and Follow check that too.
 func CheckCluster(ctx context.Context, options ArchiveOptions) error {
-	id, err := identify(ctx, options)
+	id, err := originOf(&session{options: options}).identify(ctx)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 // takeBase takes the next base. If the store has no room for it, it calls AfterBase to delete what no rule keeps even
 // without that base, and tries once more.
 func (s *session) takeBase(ctx context.Context) (*BaseNotice, error) {
-	notice, err := s.base().take(ctx)
+	notice, err := s.origin.storeBase(ctx)
 	if !store.IsFull(err) || s.options.AfterBase == nil || !s.mayMakeRoom(ctx) {
 		return notice, err
 	}
@@ -20,7 +20,7 @@ func (s *session) takeBase(ctx context.Context) (*BaseNotice, error) {
 	if failed := s.options.AfterBase(ctx); failed != nil {
 		return nil, errors.Join(err, failed)
 	}
-	return s.base().take(ctx)
+	return s.origin.storeBase(ctx)
 }
 
 // mayMakeRoom reports whether etcd is known to be the one that the archive goes on with, and no restored copy.

@@ -13,10 +13,11 @@ import (
 // locate finds where the changes continue, and opens a new timeline if they can't.
 func (s *session) locate(ctx context.Context) error {
 	var err error
-	if s.identity, err = identify(ctx, s.options); err != nil { // asked each time: the cluster may have been replaced
+	s.identity, err = s.origin.identify(ctx) // asked each time: the cluster may have been replaced
+	if err != nil {
 		return err
 	}
-	tip, err := findTip(ctx, s.options.Archive, s.identity, s.pick)
+	tip, err := findTip(ctx, s.options.Archive, s.identity, s.origin.chooseTip)
 	if err != nil {
 		return err
 	}
@@ -44,6 +45,11 @@ func (s *session) locate(ctx context.Context) error {
 		}
 	}
 	s.began = s.options.Now()
+	return s.origin.resume(ctx)
+}
+
+func (s etcdOrigin) resume(ctx context.Context) error {
+	tip := s.tip
 	head, cluster, err := Head(ctx, s.options.Sources, deadline.Scale(ctx, callTimeout))
 	if err != nil {
 		return fmt.Errorf("read through etcd: %w", err)
@@ -138,6 +144,9 @@ func (s *session) newTimeline(ctx context.Context, reason store.Reason, detail s
 	t := store.Timeline{
 		ID: store.NewTimelineID(now, s.options.Random()), Opened: now, Reason: reason, Writer: s.writer,
 		Identity: s.identity.document(), Parent: s.tip.timeline.ID, After: s.tip.point.Revision, Detail: detail,
+	}
+	if s.options.Recorder != nil {
+		t.ID = t.ID.ForRecording()
 	}
 	if err := s.options.Archive.OpenTimeline(ctx, t); err != nil {
 		return "", err

@@ -33,7 +33,7 @@ type uploader struct {
 	mu        sync.Mutex
 	timeline  store.TimelineID // empty until decide is called
 	before    segment.Digest   // digest of the last segment's envelope
-	last      segment.Revision // last revision that was uploaded
+	last      segment.Progress // the end of the last segment that was uploaded
 	inherited []*waitingFile   // of earlier writers; they go first, into their own timelines
 	queue     []sealedBody
 	changed   chan struct{} // signals a change of queue or timeline
@@ -76,7 +76,7 @@ func (u *uploader) keep(b sealedBody) {
 }
 
 func (u *uploader) envelope(b sealedBody, t store.TimelineID) *segment.Envelope {
-	return &segment.Envelope{Identity: u.identity, Timeline: string(t), Writer: u.writer, Summary: b.summary, Body: b.file.body()}
+	return &segment.Envelope{Identity: u.identity, Timeline: string(t), Sparse: t.IsRecording(), Writer: u.writer, Summary: b.summary, Body: b.file.body()}
 }
 
 // inherit queues the files of earlier writers. They count towards the spool's limit, so restarts can't fill the disk.
@@ -150,7 +150,7 @@ func (u *uploader) drain(ctx context.Context) error {
 			return err
 		}
 		u.mu.Lock()
-		u.queue, u.before, u.last = u.queue[1:], e.Digest(), e.Summary.Last
+		u.queue, u.before, u.last = u.queue[1:], e.Digest(), segment.Progress{Revision: e.Summary.Last, Time: e.Summary.LastTime}
 		u.mu.Unlock()
 		size := body.file.size
 		body.file.close()
@@ -228,7 +228,9 @@ func (u *uploader) decided() store.TimelineID {
 	return u.timeline
 }
 
-func (u *uploader) lastPut() segment.Revision {
+func (u *uploader) lastPut() segment.Revision { return u.lastStored().Revision }
+
+func (u *uploader) lastStored() segment.Progress {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.last

@@ -28,6 +28,7 @@ import (
 	nodecheck "github.com/kubectl-etcd/kubectl-etcd/pkg/node/check"
 	nodefiles "github.com/kubectl-etcd/kubectl-etcd/pkg/node/files"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover"
@@ -80,6 +81,7 @@ var sentinels = map[string]error{
 	"segment.ErrDamaged": segment.ErrDamaged, "segment.ErrVersion": segment.ErrVersion, "segment.ErrTooLarge": segment.ErrTooLarge, "segment.ErrTimeBack": segment.ErrTimeBack,
 	"snapshot.ErrNotSnapshot": snapshot.ErrNotSnapshot, "snapshot.ErrNoChecksum": snapshot.ErrNoChecksum, "snapshot.ErrDamaged": snapshot.ErrDamaged, "snapshot.ErrOutside": snapshot.ErrOutside,
 	"store.ErrDamaged": store.ErrDamaged, "store.ErrExists": store.ErrExists, "store.ErrNotFound": store.ErrNotFound, "store.ErrSealed": store.ErrSealed,
+	"store.ErrRecording": store.ErrRecording, "apiserver.ErrOtherHistory": apiserver.ErrOtherHistory,
 	"store.ErrOtherCluster": store.ErrOtherCluster, "store.ErrLocation": store.ErrLocation, "store.ErrKeys": store.ErrKeys,
 	"store.ErrOrigin": store.ErrOrigin, "store.ErrGap": store.ErrGap, "store.ErrNoBase": store.ErrNoBase,
 	"store.ErrUnreachable": store.ErrUnreachable, "store.ErrUnavailable": store.ErrUnavailable, "store.ErrNotStore": store.ErrNotStore, "store.ErrNoBucket": store.ErrNoBucket,
@@ -130,7 +132,8 @@ var sentinels = map[string]error{
 // a note, a row, or an error of its own.
 var within = map[string]bool{
 	"backup.ErrFork": true, "backup.ErrCompacted": true, "backup.ErrFarBehind": true, // a base is taken
-	"etcd.ErrNoPage": true, "tune.ErrNoStart": true, // reported as not measured
+	"apiserver.ErrOtherHistory": true,                          // likewise
+	"etcd.ErrNoPage":            true, "tune.ErrNoStart": true, // reported as not measured
 	"deadline.ErrOwnMachine": true, "deadline.ErrPagesElsewhere": true, "deadline.ErrSlowCtl": true, // so are these
 	"relay.ErrTarget": true, "relay.ErrClosed": true, // internal to the two ends of a relay
 	"recover.ErrGivenUp":  true,                                // recover adds its own hint

@@ -51,6 +51,9 @@ func OpenArchive(ctx context.Context, a *store.Archive, plan *archive.ReadPlan, 
 	if err := errors.Join(err, reading.Close()); err != nil {
 		return nil, fmt.Errorf("read changes: %w", err)
 	}
+	if plan.Timeline.ID.IsRecording() {
+		r.asRecording(int64(plan.Revision))
+	}
 	r.closers = append(r.closers, base.Close)
 	return r, nil
 }

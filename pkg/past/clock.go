@@ -90,7 +90,8 @@ func (c *Clock) preferAhead(ctx context.Context, renewals map[string]int64) erro
 
 // ofControlPlane reports whether the control plane renews the Lease NAMESPACE/NAME.
 func ofControlPlane(lease string) bool {
-	return lease == "kube-system/kube-controller-manager" || lease == "kube-system/kube-scheduler" || strings.HasPrefix(lease, "kube-system/apiserver-")
+	own := []string{"kube-system/kube-controller-manager", "kube-system/kube-scheduler", clockLease}
+	return slices.Contains(own, lease) || strings.HasPrefix(lease, "kube-system/apiserver-")
 }
 
 // ControlPlaneRenewal returns when a Lease of the control plane was renewed, and the longest usual time until its next renewal. Both

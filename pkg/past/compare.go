@@ -86,13 +86,15 @@ func (p Pair) differs() bool {
 	if p.Was == nil || p.Is == nil {
 		return true
 	}
-	return p.Was.ModRevision != p.Is.ModRevision || p.Was.CreateRevision != p.Is.CreateRevision && !p.Is.MayBeOlder
+	exact := p.Was.CreateRevision != Unseen && !p.Is.MayBeOlder
+	return p.Was.ModRevision != p.Is.ModRevision || exact && p.Was.CreateRevision != p.Is.CreateRevision
 }
 
 // SameObject reports whether a key has the object that it had earlier, and not another of the same name. If the later one may
-// be older than its CreateRevision, their UIDs decide, and it is another one unless both values can be read.
+// be older than its CreateRevision, or that of the earlier one is [Unseen], their UIDs decide,
+// and it is another one unless both values can be read.
 func SameObject(was, is KeyValue) bool {
-	if !is.MayBeOlder {
+	if !is.MayBeOlder && was.CreateRevision != Unseen {
 		return was.CreateRevision == is.CreateRevision
 	}
 	before, beforeErr := registry.Metadata(was.Value)
@@ -304,7 +306,7 @@ func lostKeys(ctx context.Context, then, now View, span Span, want func(key stri
 		case isLater(p):
 			return Sides{Was: true, Is: p.Is != nil && p.Is.MayBeOlder}
 		}
-		same := p.Is.MayBeOlder || p.Is.CreateRevision == p.Was.CreateRevision
+		same := p.Is.MayBeOlder || p.Was.CreateRevision == Unseen || p.Is.CreateRevision == p.Was.CreateRevision
 		return Sides{Is: going && same}
 	}
 	return func(yield func(Lost, error) bool) {

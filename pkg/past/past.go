@@ -35,7 +35,7 @@ type KeyValue struct {
 	Key            string
 	Value          []byte // nil with Span.KeysOnly
 	CreateRevision int64
-	MayBeOlder     bool // CreateRevision is only the first revision at which an API server shows the object
+	MayBeOlder     bool // CreateRevision is only the first revision at which an API server shows the object, or [Unseen]
 	ModRevision    int64
 	Lease          int64  // 0 if it has none
 	Encrypted      []byte // the value in etcd if [Decrypt] has decrypted it, or else nil

@@ -28,6 +28,7 @@ type Records struct {
 	db          *snapshot.Database
 	changes     *durable.Scratch
 	floor, head int64
+	recording   bool
 
 	versions []version // sorted by key, then by revision
 	closers  []func() error
@@ -136,8 +137,8 @@ func (r *Records) Append(ctx context.Context, scratchDir string, next func() (se
 		if !ok || int64(change.Revision) <= r.head {
 			continue
 		}
-		if int64(change.Revision) != r.head+1 {
-			return fmt.Errorf("%w: revisions %d to %d are missing", ErrForgotten, r.head+1, change.Revision-1)
+		if int64(change.First()) > r.head+1 {
+			return fmt.Errorf("%w: revisions %d to %d are missing", ErrForgotten, r.head+1, change.First()-1)
 		}
 		for sub, event := range change.Events {
 			parsed, err := snapshot.ParseRecord(segment.AppendBackendKey(nil, change.Revision, sub, event.Tombstone), event.Record)
@@ -192,7 +193,7 @@ func (r *Records) Range(ctx context.Context, span Span, revision int64) iter.Seq
 
 // read reads the value of a version.
 func (r *Records) read(ctx context.Context, v version, keyOnly bool) (KeyValue, error) {
-	kv := KeyValue{Key: v.key, CreateRevision: v.created, ModRevision: v.revision, Lease: v.lease}
+	kv := KeyValue{Key: v.key, CreateRevision: v.created, MayBeOlder: r.recording && v.created == Unseen, ModRevision: v.revision, Lease: v.lease}
 	if keyOnly || v.created == 0 {
 		return kv, ctx.Err()
 	}

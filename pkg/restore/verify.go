@@ -296,6 +296,9 @@ func (v *verifier) segment(s store.Segment, r *store.SegmentReader, next []store
 		if len(next) > 0 && change.Revision >= next[0].First {
 			v.overlap.Keep(change)
 		}
+		if r.Envelope.Sparse { // an API server doesn't show the versions of keys
+			continue
+		}
 		if err := v.versions.check(change); err != nil {
 			return err
 		}

@@ -60,6 +60,8 @@ type Info struct {
 	Doubtful bool `json:"doubtful,omitempty"`
 	// Recipients are the keys that open the base. It is empty if that is not encrypted, or if they are not known.
 	Recipients []KeyID `json:"recipients,omitempty"`
+	// Recorded is nil unless the base is of a recording.
+	Recorded *Recorded `json:"recorded,omitempty"`
 }
 
 // zstdWindow limits the memory for reading a base.

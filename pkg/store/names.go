@@ -25,7 +25,7 @@ const (
 
 var (
 	folderPattern   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$`)
-	timelinePattern = regexp.MustCompile(`^([0-9]{8}T[0-9]{6}Z)-[0-9a-f]{8}$`)
+	timelinePattern = regexp.MustCompile(`^([0-9]{8}T[0-9]{6}Z)-[0-9a-f]{8}(` + recordingSuffix + `)?$`)
 	basePattern     = regexp.MustCompile(`^base-([0-9a-f]{16})-([0-9]{8}T[0-9]{6}\.[0-9]{3}Z)-([0-9a-f]{8})$`)
 	idlePattern     = regexp.MustCompile(`^idle-([0-9a-f]{16})-([0-9]{8}T[0-9]{6}\.[0-9]{3}Z)-([0-9a-f]{8})$`)
 

@@ -121,7 +121,7 @@ func checkPlace(e *segment.Envelope, timeline TimelineID, s Segment) error {
 		return err
 	case e.Name() != s.Name:
 		return damaged("it belongs to %s", e.Name())
-	case e.Timeline != string(timeline):
+	case e.Timeline != string(timeline), e.Sparse != timeline.IsRecording():
 		return damaged("it belongs to timeline %s", e.Timeline)
 	case int64(len(head))+e.Body.Size != s.Size:
 		return damaged("it has %d bytes, and should have %d", s.Size, int64(len(head))+e.Body.Size)
@@ -173,7 +173,9 @@ func (a *Archive) OpenSegment(ctx context.Context, timeline TimelineID, s Segmen
 // The record's bytes stay valid.
 func (r *SegmentReader) Next() (segment.Record, error) {
 	record, err := r.decoder.Next()
-	switch {
+	switch change, _ := record.(segment.Change); {
+	case change.Skipped > 0 && !r.Envelope.Sparse:
+		return nil, r.wrap(damaged("revisions before %d are missing", change.Revision))
 	case err == nil:
 		return record, nil
 	case errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF):

@@ -65,6 +65,9 @@ func ListActions(ctx context.Context, o Options) (_ *Actions, err error) {
 			flags = []string{"-n", u.Namespace}
 		}
 	}
+	if u.recorded != nil {
+		list.Namespace, list.Gaps = cmp.Or(u.recorded.Namespace, list.Namespace), u.recorded.Gaps
+	}
 	u.warnOfFailures()
 	if u.readsAPIServer() {
 		list.Gaps = slices.Compact(slices.Sorted(slices.Values(append(u.APIServer.Gaps(list.From), u.APIServer.Forgotten(list.From)...))))
@@ -91,7 +94,7 @@ func (e *Env) warnOfFailures() {
 func (u *undeleter) planActions(ctx context.Context) (_ *planner.Plan, err error) {
 	const clocksAgree = 15 * time.Second
 	var since time.Time // a revision is only within seconds of a time, and what was written in between was not asked for
-	if u.running && time.Since(u.deletions.End).Abs() < clocksAgree {
+	if dated := u.running || u.recorded != nil; dated && time.Since(u.deletions.End).Abs() < clocksAgree {
 		since = u.Since.Time()
 	}
 	u.selected, err = u.deletions.Select(u.ID, u.filter, since)

@@ -112,7 +112,7 @@ func CompareAll(ctx context.Context, env Env, prefix, namespace string, at sourc
 	list := &Differences{}
 	state, err := source.Open(ctx, env.Spec, at, func(state *source.State) (err error) {
 		list.Revision, list.Time = state.Revision, timeOfState(ctx, state, at)
-		list.Differences, err = findDifferences(ctx, state.Source, env.Etcd, state.Revision, state.Prefix, namespace)
+		list.Differences, err = findDifferences(ctx, state, env.Etcd, namespace)
 		return err
 	})
 	if errors.Is(err, past.ErrForgotten) && !env.Spec.NamesBackup() {
@@ -123,7 +123,7 @@ func CompareAll(ctx context.Context, env Env, prefix, namespace string, at sourc
 	if err != nil {
 		return nil, err
 	}
-	list.Unread = env.unreadIn(namespace)
+	list.Unread = env.unreadIn(namespace, state.Coverage)
 	env.warnOfFailures()
 	all := len(list.Differences)
 	list.Differences = slices.DeleteFunc(list.Differences, func(d Difference) bool { return d.StatusOnly })

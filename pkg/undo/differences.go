@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 )
@@ -33,9 +34,13 @@ type Difference struct {
 	Encrypted  bool     `json:"encrypted,omitempty"` // so Fields is unknown
 }
 
-// findDifferences returns what differs between then at a revision and the running etcd, sorted by key, except for Events and
+// findDifferences returns what differs between an earlier state and the running etcd, sorted by key, except for Events and
 // Leases. If namespace is set, it is only that namespace, and what is in it.
-func findDifferences(ctx context.Context, then, now past.Source, revision int64, prefix, namespace string) ([]Difference, error) {
+func findDifferences(ctx context.Context, state *source.State, now past.Source, namespace string) ([]Difference, error) {
+	if err := checkNamespace(state.Coverage, namespace); err != nil {
+		return nil, err
+	}
+	then, revision, prefix := state.Source, state.Revision, state.Prefix
 	_, head, err := now.Bounds(ctx)
 	if err != nil {
 		return nil, err
@@ -47,7 +52,7 @@ func findDifferences(ctx context.Context, then, now past.Source, revision int64,
 		allocator := o.Group == "" && o.Resource == "ranges" // the API server's own record of addresses and ports
 		lasting := ok && all.Lasts(p.Key) && !allocator
 		inside := namespace == "" || o.Namespace == namespace || o == registry.Object{Resource: planner.NamespaceType, Name: namespace}
-		if !lasting || !inside {
+		if !lasting || !inside || !state.Coverage.Has(p.Key) {
 			return past.Sides{}
 		}
 		action := ActionChanged

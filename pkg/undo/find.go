@@ -97,6 +97,9 @@ func (u *undeleter) openStretch(ctx context.Context, read func(*source.Stretch) 
 // readLog reads the deletions.
 func (u *undeleter) readLog(ctx context.Context, stretch *source.Stretch) (err error) {
 	u.running, u.then, u.revision = stretch.Running, stretch.Source, 0
+	if err := u.useRecording(stretch.Coverage); err != nil {
+		return err
+	}
 	in := history.Input{Then: stretch.Source, Now: u.Etcd, Running: stretch.Running, Prefix: stretch.Prefix, Namespace: u.home()}
 	if u.Undoes {
 		in.Writes, in.Reveal = true, u.revealer(ctx, u.Target, stretch.Source)
@@ -261,10 +264,27 @@ func (u *undeleter) checkOverwritten(ctx context.Context, plan *planner.Plan) er
 	if !chosen || !single || !empty {
 		return nil
 	}
-	changed, err := wasOverwritten(ctx, u.then, u.Etcd, plan.Revision, u.Target.Key())
+	revision := u.beforeLastWrite(ctx, plan.Revision)
+	changed, err := wasOverwritten(ctx, u.then, u.Etcd, revision, u.Target.Key())
 	if err != nil || !changed {
 		return err
 	}
-	return command.WithHint(fmt.Errorf("%s was not deleted, but has been changed since revision %d", u.Target.Describe(), plan.Revision),
-		"to give it its old content: %s", u.withSource("revert", objectAt(u.Target.Object, plan.Revision)...))
+	return command.WithHint(fmt.Errorf("%s was not deleted, but has been changed since revision %d", u.Target.Describe(), revision),
+		"to give it its old content: %s", u.withSource("revert", objectAt(u.Target.Object, revision)...))
+}
+
+// beforeLastWrite returns the revision before the named object's present version, if the search of an archive has ended with that very
+// version. The user then probably means that write. Otherwise it returns the plan's revision.
+func (u *undeleter) beforeLastWrite(ctx context.Context, planned int64) int64 {
+	if !u.searches() || !u.Spec.NamesArchive() {
+		return planned
+	}
+	archived, _ := past.Get(ctx, u.then, u.Target.Key(), planned) // the comparison that follows reports the errors
+	now, _ := past.Get(ctx, u.Etcd, u.Target.Key(), 0)
+	floor, _, _ := u.then.Bounds(ctx)
+	same := archived != nil && now != nil && archived.ModRevision == now.ModRevision
+	if !same || now.ModRevision <= floor {
+		return planned
+	}
+	return now.ModRevision - 1
 }

@@ -31,14 +31,15 @@ type undeleter struct {
 	lists  bool // it began with List
 	filter history.Filter
 
-	then      past.Source  // has the past
-	closeThen func() error // nil until it is opened
-	running   bool         // then is the running etcd
-	fellBack  bool         // then is a backup that the user has not named
-	backupEnd int64        // the last revision of then, if that is a backup
-	revision  int64        // the one whose state comes back; 0 if each object has its own
-	deletedAt *time.Time   // of the one named object, if its value shows that
-	kept      time.Time    // see source.State
+	then      past.Source    // has the past
+	closeThen func() error   // nil until it is opened
+	running   bool           // then is the running etcd
+	fellBack  bool           // then is a backup that the user has not named
+	backupEnd int64          // the last revision of then, if that is a backup
+	revision  int64          // the one whose state comes back; 0 if each object has its own
+	deletedAt *time.Time     // of the one named object, if its value shows that
+	kept      time.Time      // see source.State
+	recorded  *past.Coverage // nil unless then is a recording
 	deletions *history.Log
 	choice    *history.Choice
 	selected  *history.Selected // set for an undo
@@ -161,6 +162,7 @@ func (u *undeleter) complete(ctx context.Context, plan *planner.Plan) (*planner.
 			return nil, err
 		}
 	}
+	u.noteRecording(plan)
 	u.nameUnknownMarks(ctx, plan.RevisionOf(planner.Object{}))
 	u.forgettable = len(plan.NewUID) > 0 || slices.ContainsFunc(plan.Objects, planner.IsGone)
 	if err := u.admit(ctx, plan); err != nil {

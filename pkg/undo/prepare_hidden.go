@@ -17,6 +17,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/reason"
@@ -186,6 +187,11 @@ func (u *undeleter) namespacesAsked() (namespaces []string) {
 // limitToAPIServer lets a list say how far the API server's answer reaches. A gap is a shortfall only if it leaves the user's
 // question without an answer.
 func (u *undeleter) limitToAPIServer(list *Deletions) {
+	if u.recorded != nil {
+		list.Namespace, list.Gaps = u.recorded.Namespace, u.recorded.Gaps
+		list.Partial = list.Partial || len(list.Gaps) > 0
+		return
+	}
 	if u.APIServer == nil {
 		return
 	}
@@ -209,20 +215,26 @@ func (u *undeleter) limitToAPIServer(list *Deletions) {
 
 // DescribeGaps says what it means that the API server has not shown all changes of some types.
 func DescribeGaps(types []string) string {
+	if slices.Contains(types, source.AllTypes) {
+		return "the recording was interrupted, so an object that existed only briefly may be missing"
+	}
 	return "the API server has lost some changes of " + SomeTypes(types) + ", so an object that existed only briefly may be missing"
 }
 
 // unreadTypes returns the types that the API server doesn't list, Kubernetes' own first. If only one namespace is read, those
 // without a namespace don't count.
-func (u *undeleter) unreadTypes() []string { return u.unreadIn(u.Namespace) }
+func (u *undeleter) unreadTypes() []string { return u.unreadIn(u.Namespace, u.recorded) }
 
-func (e *Env) unreadIn(namespace string) []string {
+// unreadIn includes the types that a recording lacks. recorded may be nil.
+func (e *Env) unreadIn(namespace string, recorded *past.Coverage) []string {
+	builtIn := recorded.Unread(namespace != "")
 	if e.APIServer == nil {
-		return nil
+		return builtIn
 	}
-	var builtIn, custom []string
+	var custom []string
 	for _, unread := range e.APIServer.Unread() {
 		switch {
+		case slices.Contains(builtIn, unread.Type):
 		case apiserver.IsElsewhere(unread), !unread.Namespaced && cmp.Or(namespace, e.APIServer.Namespace()) != "":
 		case strings.Contains(unread.Type, "."):
 			custom = append(custom, unread.Type)

@@ -34,6 +34,7 @@ func PrepareRevertAll(ctx context.Context, o Options) (*Job, error) {
 	var steps []change.Step
 	state, err := source.Open(ctx, u.Spec, u.At.Moment, func(state *source.State) (err error) {
 		u.revision, plan.Revision, plan.At = state.Revision, state.Revision, timeOfState(ctx, state, u.At.Moment)
+		u.recorded = state.Coverage
 		if err := r.checkSource(ctx, state); err != nil {
 			return err
 		}
@@ -46,9 +47,7 @@ func PrepareRevertAll(ctx context.Context, o Options) (*Job, error) {
 	if err := errors.Join(state.Close(), u.planSteps(ctx, plan, steps)); err != nil {
 		return nil, err
 	}
-	if u.APIServer != nil {
-		plan.Unread = u.unreadTypes()
-	}
+	plan.Unread = u.unreadTypes()
 	if u.Names == nil || slices.ContainsFunc(u.Names, history.Name.IsNamespace) {
 		u.warnOfFailures()
 	}
@@ -60,7 +59,7 @@ func (u *undeleter) findChanged(ctx context.Context, state *source.State, plan *
 	if err := u.checkNames(ctx, state); err != nil {
 		return nil, err
 	}
-	differences, err := findDifferences(ctx, state.Source, u.Etcd, state.Revision, state.Prefix, u.commonNamespace())
+	differences, err := findDifferences(ctx, state, u.Etcd, u.commonNamespace())
 	if err != nil {
 		return nil, err
 	}

@@ -232,6 +232,11 @@ func (r *reversion) leaveOut(ctx context.Context) (refusal, err error) {
 
 // checkSource returns an error if the earlier state is another cluster's, unless the user insists.
 func (r *reversion) checkSource(ctx context.Context, earlier *source.State) error {
+	if r.Target.Name != "" {
+		if err := checkRecorded(earlier.Coverage, r.Target); err != nil {
+			return err
+		}
+	}
 	api, err := r.Clients.API()
 	if err != nil {
 		return err

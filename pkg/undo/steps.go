@@ -16,7 +16,6 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/change"
@@ -46,19 +45,31 @@ func (u *undeleter) addSteps(ctx context.Context, plan *planner.Plan) error {
 		change.HoldUnread(steps, u.isUnread)
 		change.HoldReplacements(steps, u.APIServer.Forgotten(u.deletions.From))
 	}
+	if lacking := u.recorded.Unread(false); u.recorded != nil {
+		change.HoldUnread(steps, func(object *metav1.PartialObjectMetadata) bool {
+			return isOutside(object, u.recorded.Namespace, lacking)
+		})
+	}
 	u.noteActions(plan)
 	return u.planSteps(ctx, plan, steps)
 }
 
 // isUnread reports whether the API server doesn't show us the history of an object in a manifest.
 func (u *undeleter) isUnread(object *metav1.PartialObjectMetadata) bool {
-	if confined := u.APIServer.Namespace(); confined != "" && cmp.Or(object.Namespace, confined) != confined {
+	var types []string
+	for _, unread := range u.APIServer.Unread() {
+		types = append(types, unread.Type)
+	}
+	return isOutside(object, u.APIServer.Namespace(), types)
+}
+
+// isOutside reports whether an object in a manifest has one of some unread types, or is outside of the only namespace, unless that is "".
+func isOutside(object *metav1.PartialObjectMetadata, only string, types []string) bool {
+	if only != "" && cmp.Or(object.Namespace, only) != only {
 		return true
 	}
 	resource, _ := meta.UnsafeGuessKindToResource(object.GroupVersionKind())
-	return slices.ContainsFunc(u.APIServer.Unread(), func(unread *past.UnreadError) bool {
-		return unread.Type == resource.Resource || unread.Type == resource.GroupResource().String()
-	})
+	return slices.Contains(types, resource.Resource) || slices.Contains(types, resource.GroupResource().String())
 }
 
 func refuseAction(cause error) error {

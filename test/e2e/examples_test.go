@@ -50,6 +50,8 @@ const certificatesInEnv = "ETCDCTL_CACERT=ca.crt ETCDCTL_CERT=client.crt ETCDCTL
 
 const newKey = "kubectl etcd keygen -f new-key.txt"
 
+const recordOnce = "kubectl etcd backup --through-api --archive recording --recipient $(grep -o 'age1[a-z0-9]*' archive-key.txt | head -1)"
+
 const deleteSignKey = "kubectl --kubeconfig /etc/kubernetes/admin.conf delete secret -n kube-system kubectl-etcd-agent-sign-key --ignore-not-found"
 
 // afterUndelete is the age for an example that deletes something, which those of undelete would find.
@@ -110,6 +112,9 @@ var exampleRuns = map[string]exampleRun{
 		env: certificatesInEnv, then: "test $(ls archive/*/main/*/*.info | wc -l) = 2"},
 	"kubectl etcd backup --follow --archive archive --recipient age1… --keep-within 48h --keep-daily 14": {
 		env: certificatesInEnv, goesOn: true, then: "ls archive/*/main/*/*.kseg.age"},
+	"kubectl etcd backup --through-api --follow --archive recording --recipient age1… --keep-within 7d": {
+		goesOn: true, then: "ls recording/*/through-api/*/*.kseg.age"},
+	"kubectl etcd history --archive recording --identity archive-key.txt": {first: recordOnce, says: "between"},
 	"kubectl etcd tail": {
 		env: certificatesInEnv, goesOn: true, says: "leases kube-system/kube-scheduler"},
 	"kubectl etcd export --archive archive --identity archive-key.txt --latest -f snapshot.db": {

@@ -91,7 +91,10 @@ func (s *Single) Follow(ctx context.Context, caller *heartbeat.Caller) error {
 	}
 	stop := startCalling(ctx, caller, func(ctx context.Context) string {
 		asked := s.now()
-		head, _, err := backup.Head(ctx, o.Sources, max(o.Snapshot.Timeout, DefaultTimeout))
+		head, err := o.Head(ctx)
+		if err != nil && o.Recorder != nil {
+			return "the API server doesn't answer"
+		}
 		if err != nil {
 			return errEtcd.Error()
 		}

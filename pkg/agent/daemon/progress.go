@@ -26,7 +26,8 @@ type progress struct {
 	lastBase time.Time
 	waiting  int
 	disagree bool
-	other    string // backup.Notice.OtherWriter
+	other    string   // backup.Notice.OtherWriter
+	failing  []string // backup.CaptureEvent.Failing
 
 	// What this capture has written itself, and so can read back.
 	base     *backup.BaseNotice
@@ -71,7 +72,8 @@ func asOf(t, now time.Time) time.Time {
 func (p *progress) see(n backup.Notice, now time.Time) {
 	switch {
 	case n.Timeline != nil:
-		if p.gap = (time.Time{}); n.Timeline.Timeline.Reason == store.Gap {
+		p.gap = time.Time{}
+		if n.Timeline.Timeline.Reason == store.Gap && !n.Timeline.Timeline.ID.IsRecording() {
 			p.gap = asOf(n.Timeline.Timeline.Opened, now)
 		}
 	case n.Start != nil:
@@ -106,7 +108,7 @@ func (p *progress) see(n backup.Notice, now time.Time) {
 	case n.Capture != nil && n.Capture.Lost != nil:
 		p.lost.add(n.Capture.Lost, now)
 	case n.Capture != nil && n.Capture.Connected != "":
-		p.lost = trouble{}
+		p.lost, p.failing = trouble{}, n.Capture.Failing
 	case n.Capture != nil:
 		p.disagree = p.disagree || n.Capture.Disagree
 	}
@@ -165,7 +167,7 @@ func (p *progress) report(r *agent.Report, now time.Time) {
 	if !r.Writes {
 		return
 	}
-	r.Waiting, r.Disagree, r.OtherWriter = p.waiting, p.disagree, p.other
+	r.Waiting, r.Disagree, r.OtherWriter, r.Unrecorded = p.waiting, p.disagree, p.other, p.failing
 	if !p.gap.IsZero() {
 		r.GapAge = new(now.Sub(p.gap))
 	}

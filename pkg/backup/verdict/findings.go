@@ -109,11 +109,19 @@ func (l *Listing) findings(f Facts) (found []Finding) {
 		found = append(found, Finding{Code: WrongKeys, Text: "the newest backups are signed with a key that is not the archive's",
 			Fix: command.Textf("give their writer the archive's signing key; if readers know the new one, add --overrule archive-keys")})
 	}
+	if len(l.Unrecorded) > 0 {
+		found = append(found, unrecordedFinding("the newest full backup lacks", l.Unrecorded))
+	}
 	if l.Doubtful && !f.Writer.isProven() {
 		found = append(found, Finding{Code: Doubtful, Text: "the last full backup is doubtful: its member may lack data, or have wrong data",
 			Fix: command.Textf("repair etcd, and take another backup; see what is wrong: %s", command.New(command.Cluster, "status"))})
 	}
 	return found
+}
+
+func unrecordedFinding(lacks string, types []string) Finding {
+	return Finding{Code: Incomplete, Text: lacks + " " + store.FirstOf(types) + ", which the API server doesn't show",
+		Fix: command.Textf("repair that type, or pass it to the writer in --leave-out; see what fails: kubectl get %s -A", command.Quote(types[0]))}
 }
 
 func (l *Listing) damageFindings() []Finding {

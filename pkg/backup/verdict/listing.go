@@ -27,6 +27,8 @@ type Listing struct {
 	Outlived bool             `json:"outlived,omitempty"`
 	// Doubtful means that the newest state rests on a doubtful base, and that no verification has confirmed it.
 	Doubtful bool `json:"doubtful,omitempty"`
+	// Unrecorded are the types that could not be read for the newest base of a recording.
+	Unrecorded []string `json:"unrecorded,omitempty"`
 	// Unread says why the archive could not be listed. The other fields are then from the last listing.
 	Unread string `json:"unread,omitempty"`
 }
@@ -98,6 +100,9 @@ func ListingOf(a *store.Archive, s *store.Survey) Listing {
 	}
 	l.Lacks, l.UnknownSigner = a.Misfit(s.Policy, current)
 	l.Dropped = s.Policy.DroppedIn(current)
+	if recorded := current.Bases[len(current.Bases)-1].Info.Recorded; recorded != nil {
+		l.Unrecorded = recorded.Failed
+	}
 	last, _ := current.Latest()
 	if chain, err := current.Chain(last); err == nil && chain.Base.Info.Doubtful {
 		v := s.Verified[current.Timeline.ID]

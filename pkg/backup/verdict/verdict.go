@@ -26,6 +26,7 @@ const (
 	Damaged      Code = "damaged"
 	NotVerified  Code = "notVerified" // the private keys don't open everything, or a part is in cold storage
 	Failed       Code = "failed"      // something could not be checked
+	Incomplete   Code = "incomplete"  // a recording lacks types that it should have
 	TwoHistories Code = "twoHistories"
 	WrongKeys    Code = "wrongKeys" // the newest backups don't have the archive's keys
 	NoRebuild    Code = "noRebuild"
@@ -128,7 +129,9 @@ func Judge(f Facts) Verdict {
 
 // rank orders findings, the worst first. Changes that are missing between others are damage, and are reported as that.
 func (f Facts) rank(one Finding) int {
-	order := []Code{OtherCluster, Lost, Damaged, NotVerified, Failed, Missing, TwoHistories, WrongKeys, NoRebuild, Late, WrongClock, Doubtful, Unproven}
+	order := []Code{
+		OtherCluster, Lost, Damaged, NotVerified, Failed, Missing, TwoHistories, WrongKeys, NoRebuild, Late, WrongClock, Incomplete, Doubtful, Unproven,
+	}
 	if l := f.Listing; l != nil && l.Lost.Bases == 0 && l.Lost.Began.IsZero() {
 		order[1], order[2] = Damaged, Lost
 	}

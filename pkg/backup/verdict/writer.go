@@ -25,6 +25,7 @@ type Writer struct {
 	Problem      string // its last error
 	Gap          *time.Duration
 	NotPruned    string
+	Unrecorded   []string // the types that a recording can't read now
 
 	// IsCopy means that its etcd is a restored copy that has run beside its original. OtherWriter says so while both write.
 	IsCopy      bool
@@ -75,6 +76,9 @@ func (w *Writer) findings() (found []Finding) {
 	}
 	if w.IsCopy {
 		add(TwoHistories, cmp.Or(w.OtherWriter, "this cluster is a restored copy, and has run beside its original"))
+	}
+	if len(w.Unrecorded) > 0 {
+		found = append(found, unrecordedFinding("the newest changes lack", w.Unrecorded))
 	}
 	if w.NodeFiles != "" {
 		add(NoRebuild, w.NodeFiles)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/recover/rebuild"
@@ -55,6 +56,9 @@ type Result struct {
 
 // Archive reads the timelines of an archive that was opened with spec, and notes in each of them that it was verified.
 func Archive(ctx context.Context, a *source.Opened, spec source.Spec, timelines []*store.Contents, o Options) (r Result, err error) {
+	if o.Deep && slices.ContainsFunc(timelines, func(c *store.Contents) bool { return c.Timeline.ID.IsRecording() }) {
+		return r, command.WithHint(fmt.Errorf("--deep restores an etcd, but %w", store.ErrRecording), "read all of it back: %s", rerun.Without("--deep"))
+	}
 	for _, c := range timelines {
 		t, err := o.readTimeline(ctx, a.Archive, c, len(spec.Archive.Identities) > 0)
 		if err != nil {

@@ -44,6 +44,9 @@ const backupExample = `  # Write a snapshot into this folder, named etcd-<cluste
   # Add one full backup to an archive
   kubectl etcd backup --archive archive --recipient age1…
 
+  # Record every change where etcd is hidden, as on EKS, GKE and AKS
+  kubectl etcd backup --through-api --follow --archive recording --recipient age1… --keep-within 7d
+
   # On a control plane node, as root, when the API server is down
   kubectl etcd backup --on-node -f snapshot.db
 
@@ -69,6 +72,10 @@ The --keep rules and --max-size delete old backups once the new one is verified.
 they delete only the snapshots in this folder that backup has named for the same cluster, with a rule.
 An archive keeps its earlier rules and keys, until --drop-rule or --drop-recipient ends them.
 
+--through-api records the objects that the API server shows, into an archive of their own. It needs
+only the rights list and watch, and with -n only those in one namespace. history, undo and undelete
+read such a recording, but no etcd can be restored from it.
+
 A backup has only etcd's data. To rebuild lost machines, you also need a node's keys and
 manifests. The agent stores them, and -o wide shows how to save them.`
 
@@ -81,6 +88,7 @@ type Options struct {
 	overwrite    bool
 	Heartbeat    Heartbeat
 	archiving
+	RecordingFlags
 
 	QuotaShare float64
 	Now        func() time.Time
@@ -105,6 +113,7 @@ func NewBackupCommand(s *cli.Session) *cobra.Command {
 	c.Flags().StringVar(&o.AbortAtQuota, "abort-at-quota", "90%", "stop if the database grows to this `SHARE` of its quota meanwhile")
 	c.Flags().BoolVar(&o.overwrite, "overwrite", false, "replace an existing file, once the new one is complete")
 	o.AddArchiveFlags(c.Flags())
+	o.AddRecording(c.Flags())
 	c.Flags().StringVar(&o.SignKey, "sign-key", "", "sign backups with this private key `FILE`, made by keygen --signing (or "+cli.SignKeyEnv+")")
 	o.AddKeysCheck(c.Flags())
 	cli.AddYesToAccess(c.Flags())
@@ -172,7 +181,14 @@ func (o *Options) Complete(args []string) (err error) {
 func (o *Options) toStdout() bool { return o.file == "-" }
 
 func (o *Options) run(ctx context.Context) (err error) {
+	if o.ThroughAPI {
+		return o.runRecording(ctx)
+	}
 	c, err := o.ConnectOne(ctx)
+	if o.WhyNoEtcd(err, false) != "" {
+		return cli.WithLastHint(err, command.Textf("record its objects instead, for undo: %s",
+			rerun.Set("--archive", rerun.Location).Set("--recipient", rerun.Key).Add("--through-api").Without("--file", o.file, "--no-encryption")))
+	}
 	if err != nil {
 		return err
 	}

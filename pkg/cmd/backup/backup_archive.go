@@ -66,6 +66,9 @@ func (o *Options) completeArchive() (err error) {
 		return cli.Usagef("--cluster-uid is empty, so any cluster would be accepted").Hint(
 			"pass the UID of the namespace kube-system; or back up any cluster: %s", rerun.Without("--cluster-uid"))
 	}
+	if err := o.checkRecording(); err != nil {
+		return err
+	}
 	if !o.toArchive() {
 		return o.completeFile()
 	}
@@ -136,8 +139,17 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 	if o.Follow {
 		return o.followInto(ctx, c, options)
 	}
+	return o.addBase(ctx, c, options, bucket)
+}
+
+// addBase takes one full backup. c is nil for a recording.
+func (o *Options) addBase(ctx context.Context, c *connect.Cluster, options backup.ArchiveOptions, bucket *store.Bucket) error {
 	o.Detailf("backing up to archive %s in %s", options.Archive.ID(), command.Quote(bucket.String()))
-	o.Stepf("choosing a member for the snapshot")
+	if c == nil {
+		o.Stepf("listing all objects")
+	} else {
+		o.Stepf("choosing a member for the snapshot")
+	}
 	defer o.EndStep()
 	progress := o.snapshotProgress("storing and checking the backup")
 	var review backup.Review
@@ -203,7 +215,15 @@ type savedBase struct {
 // CreateArchive opens the archive to write to, and returns the options for the backup, without the members. The caller
 // closes the bucket.
 func (o *Options) CreateArchive(ctx context.Context, etcdName string, k *connect.Kubernetes) (backup.ArchiveOptions, *store.Bucket, error) {
-	id, uid, dir, err := o.checkArchive(ctx, etcdName, k)
+	id, uid, err := o.ArchiveIdentity(ctx, etcdName, k)
+	if err != nil {
+		return backup.ArchiveOptions{}, nil, err
+	}
+	return o.createArchive(ctx, id, uid)
+}
+
+func (o *Options) createArchive(ctx context.Context, id store.ArchiveID, uid string) (backup.ArchiveOptions, *store.Bucket, error) {
+	dir, err := o.checkPlaces(id)
 	if err != nil {
 		return backup.ArchiveOptions{}, nil, err
 	}
@@ -243,22 +263,28 @@ func (o *Options) checkArchive(ctx context.Context, etcdName string, k *connect.
 	if err != nil {
 		return id, "", "", err
 	}
+	scratch, err = o.checkPlaces(id)
+	return id, uid, scratch, err
+}
+
+// checkPlaces checks the archive's name and the local folders, and returns the one for temporary files.
+func (o *Options) checkPlaces(id store.ArchiveID) (scratch string, err error) {
 	scratch, err = source.ScratchDir(o.ScratchDir)
 	if err != nil {
-		return id, "", "", err
+		return "", err
 	}
 	if _, err := source.ReadCA(o.CAFile); err != nil {
-		return id, "", "", err
+		return "", err
 	}
 	if err := id.Validate(); err != nil {
-		return id, "", "", cli.BadArchiveName(err)
+		return "", cli.BadArchiveName(err)
 	}
 	if folder, isFolder := o.localFolder(id, scratch); isFolder {
 		if err := cli.CheckMounted(folder); err != nil {
-			return id, "", "", err
+			return "", err
 		}
 	}
-	return id, uid, scratch, nil
+	return scratch, nil
 }
 
 // localFolder returns where the archive is on this machine, if it is in a folder.

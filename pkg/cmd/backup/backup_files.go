@@ -34,6 +34,9 @@ type filesToSave struct {
 
 // filesNotIn is filesToSave for an archive. It returns nil unless the archive is seen to have no node files.
 func (o *Options) filesNotIn(ctx context.Context, c *connect.Cluster, a *store.Archive, member string) *filesToSave {
+	if c == nil { // a recording rebuilds nothing
+		return nil
+	}
 	save := o.filesToSave(ctx, c, member)
 	if save == nil {
 		return nil

@@ -75,7 +75,8 @@ func viewContents(s *render.Screen, r saved) {
 func viewBase(s *render.Screen, location string, b savedBase) {
 	took := b.Info.Finished.Sub(b.Info.Started)
 	s.Header(location)
-	if s.Wide {
+	viewRecorded(s, b.Info.Recorded)
+	if s.Wide && b.Info.Recorded == nil {
 		s.Fact("revision", fmt.Sprintf("%d; every one from %d on can be restored", b.Info.Last, max(b.Info.Floor, 1)))
 		s.Fact("leases", fmt.Sprint(b.Info.Leases))
 		s.Fact("member", b.Info.Member+", etcd "+cli.Dash(b.Info.ServerVersion))

@@ -115,6 +115,8 @@ type baseRow struct {
 	Member     string    `json:"member"`
 	Version    string    `json:"serverVersion"`
 	Sealed     bool      `json:"encrypted"`
+	// Recorded is nil unless the archive is a recording.
+	Recorded *store.Recorded `json:"recorded,omitempty"`
 }
 
 func (o *backupsOptions) run(ctx context.Context) (err error) {
@@ -208,6 +210,7 @@ func historyOf(c *store.Contents) history {
 	for _, b := range c.Bases {
 		h.Bases = append(h.Bases, baseRow{
 			int64(b.Info.Last), int64(b.Info.Floor), b.Time, b.Info.Keys, b.Info.Size, b.Info.StoredSize, b.Info.Member, b.Info.ServerVersion, b.Sealed,
+			b.Info.Recorded,
 		})
 	}
 	return h

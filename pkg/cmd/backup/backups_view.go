@@ -41,10 +41,13 @@ func (l listing) view(s *render.Screen) {
 		}
 		s.Gap()
 	}
+	if bases := l.newest().Bases; len(bases) > 0 {
+		viewRecorded(s, bases[len(bases)-1].Recorded)
+	}
 	all := stretchesOf(l.timelines)
 	missed := missedIn(all)
 	viewRange(s, all, missed)
-	if len(all) > 1 && !s.Wide {
+	if len(all) > 1 && !s.Wide && !l.newest().ID.IsRecording() {
 		s.Fact("older", "-o wide lists each full backup, and what to type to restore it")
 	}
 	if len(l.nodes) > 0 && !s.Wide {
@@ -58,7 +61,11 @@ func (l listing) view(s *render.Screen) {
 		s.Fact("read back", verifiedText(s, newest.Verified))
 	}
 	for _, gap := range lastRows(s, missed, "gap") {
-		s.Finding(render.Warn, "gap", s.When(gap.from)+" to "+s.When(gap.to)+" can't be restored")
+		text := " can't be restored"
+		if newest.ID.IsRecording() {
+			text = ": only the result of the changes is known"
+		}
+		s.Finding(render.Warn, "gap", s.When(gap.from)+" to "+s.When(gap.to)+text)
 	}
 	l.viewTimelines(s)
 	l.viewResult(s, newest)
@@ -140,6 +147,9 @@ func (l listing) viewTimelines(s *render.Screen) {
 // viewResult shows the latest time that can be restored, and the next step.
 func (l listing) viewResult(s *render.Screen, newest history) {
 	text := "can be restored up to " + s.When(newest.LastTime)
+	if newest.ID.IsRecording() {
+		text = "recorded up to " + s.When(newest.LastTime)
+	}
 	if l.whole.Verdict != verdict.OK {
 		if newest.Last > 0 {
 			s.Fact("newest", text)
@@ -216,6 +226,9 @@ func viewHistory(s *render.Screen, h history) {
 	}
 	s.Gap()
 	s.Table(basesTable(h))
+	if h.ID.IsRecording() {
+		return
+	}
 	s.Note(fmt.Sprintf("To restore one of them, give recover or restore its BASE, such as --to-revision %d --timeline %s",
 		slices.MinFunc(h.Bases, func(a, b baseRow) int { return a.Time.Compare(b.Time) }).Revision, h.ID), render.Dim)
 }

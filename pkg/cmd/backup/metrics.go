@@ -8,6 +8,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"path"
 	"sync"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // Metrics are the Prometheus metrics of a continuous backup. A nil *metrics ignores all events.
@@ -63,7 +65,11 @@ func startMetrics(address, archive string) (*Metrics, error) {
 	}
 	m := &Metrics{ended: make(chan error, 1)}
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(prometheus.WrapCollectorWith(prometheus.Labels{"archive": archive}, m))
+	collector := prometheus.WrapCollectorWith(prometheus.Labels{"archive": archive}, m)
+	if path.Base(archive) == store.RecordingFolder { // no alert may take a recording for a backup of etcd
+		collector = prometheus.WrapCollectorWithPrefix("recording_", collector)
+	}
+	registry.MustRegister(collector)
 	mux := http.NewServeMux()
 	mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	m.server = &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}

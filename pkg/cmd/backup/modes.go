@@ -23,15 +23,20 @@ func declareBackup(s *cli.Session, c *cobra.Command) {
 		file, location := place(l)
 		return location != "" || file == "" && cli.NamesArchive(l)
 	}
-	s.Declare(c, "abort-at-quota archive cluster-uid file from heartbeat-url keep-all no-encryption rate recipient "+RuleFlags, append(cli.Connecting("", nil),
+	toArchive := func(l cli.Line) rerun.Line {
+		file, _ := place(l)
+		return rerun.Set("--archive", rerun.Location).Without("--file", file)
+	}
+	ofEtcd := cli.Without("through-api")
+	s.Declare(c, "archive cluster-uid file heartbeat-url keep-all no-encryption rate recipient through-api "+RuleFlags, append(cli.Connecting("", ofEtcd),
+		cli.Mode{Name: "with --through-api", On: cli.With("through-api"), Uses: cli.KubectlFlags + " timeout", Owns: "leave-out"},
+		cli.Mode{On: ofEtcd, Owns: "abort-at-quota endpoints from on-node"},
 		cli.Mode{Name: "with a snapshot file", Uses: "overwrite", On: func(l cli.Line) bool { file, _ := place(l); return file != "-" && !archive(l) }},
 		cli.Mode{
-			Name: "with an archive", On: archive, Uses: "archive-etcd archive-name store-ca flush scratch-dir", Owns: "drop-rule dry-run follow sign-key " + RecordFlags,
-			Enter: func(l cli.Line) rerun.Line {
-				file, _ := place(l)
-				return rerun.Set("--archive", rerun.Location).Without("--file", file)
-			},
+			Name: "with an archive", On: archive, Uses: "archive-etcd archive-name store-ca flush scratch-dir", Owns: "drop-rule follow sign-key " + RecordFlags,
+			Enter: toArchive,
 		},
+		cli.Mode{Name: "with an archive of etcd", On: func(l cli.Line) bool { return archive(l) && ofEtcd(l) }, Owns: "dry-run", Enter: toArchive},
 		cli.Mode{Name: "with --follow", On: cli.With("follow"), Uses: "every metrics spool-max"},
 		cli.Mode{Name: "with --dry-run", On: cli.With("dry-run"), Uses: "every"},
 	)...)

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -46,7 +47,7 @@ func (o *tailOptions) print(record segment.Record) error {
 		if err != nil {
 			return err
 		}
-		if !strings.HasPrefix(line.Key, o.prefix) {
+		if !strings.HasPrefix(line.Key, o.prefix) || line.Key == past.ClockKey || line.Key == past.CoverageKey {
 			continue
 		}
 		o.name(&line)

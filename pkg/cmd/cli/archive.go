@@ -211,6 +211,9 @@ func (f *ArchiveFlags) Archived(ctx context.Context, s *Session, c *connect.Clus
 		return unread(err)
 	}
 	defer func() { _ = a.Close() }() // it was only read
+	if a.ID().Etcd == store.RecordingFolder {
+		return health.Known(health.Archive{Location: WithoutPassword(f.Location)}) // there is no backup of etcd
+	}
 	found, err := collect.Archive(ctx, a.Archive, identityOf(ctx, c, a.ID()))
 	if err != nil {
 		return unread(err)

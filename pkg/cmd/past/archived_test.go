@@ -105,6 +105,16 @@ func TestAnArchiveThatHasStoppedBringsBackNothingOutdated(t *testing.T) {
 	s.wantColor("green", "changed")
 }
 
+func TestAnObjectThatWasOnlyChangedLeadsFromAnArchiveToRevert(t *testing.T) {
+	s := newStage(t)
+	s.put("configmaps/default/changed", `/"data": {"color": "green"}`)
+	s.put("configmaps/default/changed", `/"data": {"color": "red"}`)
+	s.put("configmaps/default/same")
+	archive := " -n default --archive " + s.newArchive()
+	s.says(1, "undelete cm/changed"+archive+atOnce, "was not deleted, but has been changed", "revert configmaps/changed")
+	s.says(0, "undelete cm/same"+archive+atOnce, "nothing to do")
+}
+
 func TestATokenComesBackWithItsServiceAccount(t *testing.T) {
 	s := newStage(t)
 	const account, token = "serviceaccounts/default/ci", "secrets/default/ci-token"

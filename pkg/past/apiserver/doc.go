@@ -15,6 +15,8 @@
 //
 // Revisions have an order, but the difference between two is no number of writes: some providers' revisions are timestamps.
 //
+// A [Recorder] makes the same requests for as long as it runs, and passes what they show to the writer of an archive.
+//
 // # How it differs from etcd
 //
 //   - A value is the JSON that the API server shows. It is never encrypted.

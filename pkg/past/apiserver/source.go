@@ -21,7 +21,7 @@ import (
 )
 
 // Prefix is that of all keys of a [Source].
-const Prefix = "/registry/"
+const Prefix = past.RecordingPrefix
 
 // Options configure [Open].
 type Options struct {
@@ -69,6 +69,21 @@ type Source struct {
 
 // Open finds the types that the user may list, and the revisions that etcd still has.
 func Open(ctx context.Context, config *rest.Config, o Options) (*Source, error) {
+	s, err := newSource(config, o)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.addTypes(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.findCompaction(ctx, 0); err != nil {
+		return nil, err
+	}
+	s.floor.Store(min(s.compacted.Load(), s.head.Load()))
+	return s, nil
+}
+
+func newSource(config *rest.Config, o Options) (*Source, error) {
 	s := &Source{options: o, requests: make(chan struct{}, mostRequests), largePage: make(chan struct{}, 1)}
 	config = rest.CopyConfig(config)
 	config.QPS = -1 // mostRequests is the limit, and client-go waits when the API server asks for that
@@ -80,13 +95,6 @@ func Open(ctx context.Context, config *rest.Config, o Options) (*Source, error) 
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, fmt.Errorf("make Kubernetes client: %w", err)
 	}
-	if _, err := s.addTypes(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.findCompaction(ctx, 0); err != nil {
-		return nil, err
-	}
-	s.floor.Store(min(s.compacted.Load(), s.head.Load()))
 	return s, nil
 }
 

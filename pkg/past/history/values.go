@@ -27,7 +27,7 @@ func (l *Log) readValues(ctx context.Context, deletions []*deletion, revision fu
 			return fmt.Errorf("read the deleted objects: %w", err)
 		}
 		for i, d := range chunk {
-			if kv := values[i]; kv == nil || d.value.Key != "" && kv.CreateRevision != d.value.CreateRevision {
+			if kv := values[i]; kv == nil || d.value.Key != "" && !isSameLife(*kv, d.value) {
 				d.parent, d.owned, d.routine = nil, false, true
 			} else if err := l.keep(d, *kv); err != nil {
 				return err
@@ -37,6 +37,14 @@ func (l *Log) readValues(ctx context.Context, deletions []*deletion, revision fu
 		guess = read / len(chunk)
 	}
 	return nil
+}
+
+// isSameLife reports whether two values of a key in one source are those of the same object.
+func isSameLife(earlier, later past.KeyValue) bool {
+	if later.CreateRevision == past.Unseen {
+		return past.SameObject(earlier, later)
+	}
+	return earlier.CreateRevision == later.CreateRevision
 }
 
 // The limits of the values that are read together, so that little more than maxBytes is ever in memory.

@@ -150,10 +150,13 @@ func (l *Log) readBefore(ctx context.Context, writes []*Write) error {
 		return fmt.Errorf("read the changed objects: %w", err)
 	}
 	for i, kv := range values {
-		if kv == nil {
-			writes[i].Verb = Created
-		} else {
-			writes[i].Before = *kv
+		switch w := writes[i]; {
+		case kv != nil:
+			w.Before = *kv
+		case w.After.CreateRevision == past.Unseen: // a recording has begun to read its type, so nothing is known to have changed
+			w.Before = w.After
+		default:
+			w.Verb = Created
 		}
 	}
 	return nil

@@ -25,7 +25,11 @@ func (a archiveReader) open(ctx context.Context, m Moment) (_ *State, err error)
 	if m.deleted != "" {
 		return a.openDeleted(ctx, m.deleted, scratch)
 	}
-	p, err := PlanArchive(ctx, a.Spec, m)
+	t, err := a.openTimeline(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	p, err := t.planMoment(ctx, a.Spec, m)
 	if err != nil {
 		return nil, err
 	}

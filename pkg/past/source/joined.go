@@ -15,6 +15,8 @@ type joined struct {
 	floor       int64 // of earlier
 	last, first int64 // earlier is read up to last, and the later one from first on
 	restored    bool  // as in [Break]
+	// recorded is what both timelines of a recording cover. It is nil for a backup of etcd, and after a restore.
+	recorded *past.Coverage
 }
 
 // Bounds implements [past.Source].
@@ -57,6 +59,9 @@ func (j *joined) Changes(ctx context.Context, key string, from, to int64) iter.S
 // between yields the objects that came back or went away between the timelines, as changes of the first revision. What a
 // restore has removed was not deleted: the user chose to lose it.
 func (j *joined) between(ctx context.Context, key string) iter.Seq2[past.Change, error] {
+	if j.recorded != nil {
+		return j.recordedBetween(ctx, key)
+	}
 	span := past.Span{From: key, End: key + "\x00", KeysOnly: true}
 	if n := len(key) - 1; n >= 0 && key[n] == '/' {
 		span.End = key[:n] + "0"

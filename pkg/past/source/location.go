@@ -181,7 +181,7 @@ func ReadCA(path string) ([]byte, error) {
 }
 
 // find returns the one archive in a bucket that has a's names. If there are no names, and all archives belong to one
-// cluster, it returns the main etcd's archive.
+// cluster, it returns the main etcd's archive. A recording counts only if no backup of etcd has these names.
 func (a Archive) find(ctx context.Context, bucket *store.Bucket) (store.ArchiveID, error) {
 	all, err := store.Archives(ctx, bucket)
 	if err != nil {
@@ -189,8 +189,12 @@ func (a Archive) find(ctx context.Context, bucket *store.Bucket) (store.ArchiveI
 	}
 	etcd := a.Etcd[strings.LastIndexByte(a.Etcd, '/')+1:] // archives have no namespaces
 	matching := slices.DeleteFunc(slices.Clone(all), func(id store.ArchiveID) bool {
-		return a.Name != "" && id.Name != a.Name || etcd != "" && id.Etcd != etcd
+		return a.Name != "" && id.Name != a.Name || !fitsEtcd(id.Etcd, etcd)
 	})
+	isRecording := func(id store.ArchiveID) bool { return id.Etcd == store.RecordingFolder }
+	if ofEtcd := slices.DeleteFunc(slices.Clone(matching), isRecording); len(ofEtcd) > 0 {
+		matching = ofEtcd
+	}
 	switch len(matching) {
 	case 0:
 		if named, err := store.NewArchive(bucket, store.ArchiveID{Name: a.Name, Etcd: cmp.Or(etcd, "main")}, store.Keys{}); err == nil {
@@ -208,4 +212,10 @@ func (a Archive) find(ctx context.Context, bucket *store.Bucket) (store.ArchiveI
 		return main, nil
 	}
 	return store.ArchiveID{}, &SeveralArchivesError{Location: bucket.String(), Matching: matching, All: all}
+}
+
+// fitsEtcd reports whether an archive's folder may be the one that is wanted, which is "" for any. A recording has the main etcd's objects.
+func fitsEtcd(folder, wanted string) bool {
+	standsIn := folder == store.RecordingFolder && wanted == "main"
+	return wanted == "" || folder == wanted || standsIn
 }

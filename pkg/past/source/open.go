@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
@@ -27,6 +28,8 @@ type State struct {
 	// instead. That happens only for [BeforeDeletion] and [Moment.OrKept].
 	Kept   time.Time
 	Prefix string // of all keys: "/registry/"
+	// Coverage is nil unless the source is a recording.
+	Coverage *past.Coverage
 
 	close  func() error // nil if nothing is open
 	pinned bool
@@ -74,6 +77,9 @@ func (s Spec) open(ctx context.Context, r reader, m Moment) (*State, error) {
 		s.detail("the time %s means %s", m.text, stamp(cmp.Or(state.Time, m.at)))
 	}
 	if err == nil && !live {
+		if err := s.readCoverage(ctx, state, math.MaxInt64); err != nil {
+			return nil, errors.Join(err, state.Close())
+		}
 		s.narrow(state)
 	}
 	if err != nil || state.Prefix != "" {

@@ -8,7 +8,7 @@ import (
 )
 
 // archivePath matches what [store.Archive.Location] returns: a location, the archive's ID, and the location's options.
-var archivePath = regexp.MustCompile(`^([^?]+)/([^/?]+)/(main|events)/?(\?.*)?$`)
+var archivePath = regexp.MustCompile(`^([^?]+)/([^/?]+)/(main|events|` + store.RecordingFolder + `)/?(\?.*)?$`)
 
 // outside returns a with the location that contains the archive, if a.Location is the archive's own folder. Messages
 // show that folder, so people paste it.
@@ -19,7 +19,7 @@ func (a Archive) outside(ctx context.Context) Archive {
 	}
 	outer := a
 	outer.Location, outer.Name, outer.Etcd = m[1]+m[4], m[2], m[3]
-	if a.Name != "" && a.Name != outer.Name || a.Etcd != "" && a.Etcd != outer.Etcd {
+	if a.Name != "" && a.Name != outer.Name || !fitsEtcd(outer.Etcd, a.Etcd) {
 		return a
 	}
 	bucket, err := outer.openBucket(ctx, false)

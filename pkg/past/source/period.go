@@ -63,6 +63,9 @@ func (l *lineage) planPeriod(ctx context.Context, parts []part) (*Period, error)
 			last.entry.what(), parts[len(parts)-2].Timeline.ID))
 		last.from = AtRevision(last.entry.After)
 	}
+	if last.Timeline.ID.IsRecording() {
+		return nil, store.ErrRecording
+	}
 	t := &timeline{l, last.Contents}
 	r, err := t.planRange(ctx, last.from, last.to, 0)
 	if err != nil {

@@ -34,12 +34,20 @@ type Plan struct {
 	kept     time.Time // see [State]
 }
 
-// PlanArchive finds a moment in s.Archive. The caller closes the plan.
+// PlanArchive finds a moment in s.Archive, which must be a backup of etcd. The caller closes the plan.
 func PlanArchive(ctx context.Context, s Spec, m Moment) (*Plan, error) {
 	t, err := archiveReader{s}.openTimeline(ctx, m)
 	if err != nil {
 		return nil, err
 	}
+	if t.contents.Timeline.ID.IsRecording() {
+		return nil, errors.Join(store.ErrRecording, t.Close())
+	}
+	return t.planMoment(ctx, s, m)
+}
+
+// planMoment returns the plan, which then owns the timeline. After an error, that is closed.
+func (t *timeline) planMoment(ctx context.Context, s Spec, m Moment) (_ *Plan, err error) {
 	a := t.spec
 	p := &Plan{Archive: t.Archive, Asked: m.at, spec: s, timeline: t}
 	if err = t.checkNewest(ctx, m); err == nil {

@@ -69,6 +69,12 @@ func (s Spec) openStretch(ctx context.Context, r reader, from, to Moment) (stret
 	if stretch == nil {
 		return nil, err
 	}
+	if err == nil && !live {
+		err = s.readCoverage(ctx, stretch.State, stretch.First)
+	}
+	if stretch.Gap && stretch.Coverage != nil { // a recording has the result of all changes in its gaps
+		stretch.Gap, stretch.Coverage.Gaps = false, []string{AllTypes}
+	}
 	if err == nil && stretch.Prefix == "" {
 		stretch.Prefix, err = s.PrefixIn(ctx, stretch)
 	}
@@ -182,7 +188,9 @@ func (l *lineage) openParts(ctx context.Context, parts []part, to Moment) (stret
 			err, stretch = errors.Join(err, stretch.Close()), next
 		case next != nil:
 			err = errors.Join(err, stretch.join(ctx, next, *p.entry))
-			l.spec.warn(warning.Note(warning.State, "this reaches back before %s; nothing to do", p.entry.what()))
+			if !p.Timeline.ID.IsRecording() { // the result names its gaps
+				l.spec.warn(warning.Note(warning.State, "this reaches back before %s; nothing to do", p.entry.what()))
+			}
 		}
 		if err != nil {
 			return stretch, err
@@ -219,7 +227,12 @@ func (s *Stretch) join(ctx context.Context, next *Stretch, b Break) error {
 	s.close = func() error { return errors.Join(earlier.Close(), next.Close()) }
 	s.Gap = s.Gap || !b.Restored && first > last
 	if s.Last = next.Last; head > last { // or else it has only what another writer had captured
-		s.Source = &joined{Source: next.Source, earlier: earlier.Source, floor: floor, last: last, first: max(first, last), restored: b.Restored}
+		both := &joined{Source: next.Source, earlier: earlier.Source, floor: floor, last: last, first: max(first, last), restored: b.Restored}
+		if b.Timeline.IsRecording() && !b.Restored {
+			both.first = max(first, last+1) // even if two writers have overlapped, the first may have missed its last changes
+			err = errors.Join(err, both.readCoverage(ctx))
+		}
+		s.Source = both
 	}
 	return errors.Join(err, nextErr)
 }

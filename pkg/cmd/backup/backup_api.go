@@ -1,0 +1,126 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+)
+
+// RecordingFlags are the flags for a backup through the API server.
+type RecordingFlags struct {
+	ThroughAPI bool
+	LeaveOut   []string
+}
+
+// AddRecording adds the flags.
+func (f *RecordingFlags) AddRecording(flags *pflag.FlagSet) {
+	flags.BoolVar(&f.ThroughAPI, "through-api", false, "record the objects through the API server, for undo; this is no backup of etcd")
+	flags.StringSliceVar(&f.LeaveOut, "leave-out", nil, "with --through-api: don't record these `TYPES`, such as secrets")
+}
+
+// checkRecording refuses what a recording can't be.
+func (o *Options) checkRecording() error {
+	switch {
+	case !o.ThroughAPI:
+	case !o.toArchive():
+		return cli.RunThis(cli.Usagef("--through-api needs an archive, because a recording is no snapshot of etcd"),
+			rerun.Set("--archive", rerun.Location).Without("--file", o.file))
+	case o.NoEncryption:
+		return cli.RunThis(cli.Usagef("a recording is always encrypted, because the API server shows Secrets as plain text"),
+			rerun.Set("--recipient", rerun.Key).Without("--no-encryption"))
+	case o.Name != "":
+		return cli.AgainWithout(cli.Usagef("--through-api reads the kubeconfig's cluster, and takes no name of an etcd"), "--etcd", o.Name)
+	}
+	return nil
+}
+
+// OpenRecorder checks the user's rights, and returns what reads the cluster.
+func (o *Options) OpenRecorder(ctx context.Context) (*apiserver.Recorder, error) {
+	config, err := o.RESTConfig()
+	if err != nil {
+		return nil, err
+	}
+	o.Stepf("finding the types of objects")
+	defer o.EndStep()
+	recorder, err := apiserver.OpenRecorder(ctx, config, apiserver.RecordOptions{Namespace: *o.Kube.Namespace, LeaveOut: o.LeaveOut})
+	if _, unknown := errors.AsType[*apiserver.UnknownTypeError](err); unknown {
+		return nil, cli.Usagef("--leave-out: %w", err).Hint("use a name from this list: kubectl api-resources")
+	}
+	refusal, forbidden := errors.AsType[*apiserver.ForbiddenError](err)
+	switch {
+	case !forbidden:
+		return recorder, err
+	case *o.Kube.Namespace != "":
+		return nil, command.WithHint(fmt.Errorf("nothing is recorded, because you may list and watch nothing in namespace %s", *o.Kube.Namespace),
+			"ask your administrator, or name a namespace in which you have rights: %s", rerun.Set("--namespace", rerun.Namespace))
+	}
+	hints := []command.Text{command.Textf("record one namespace in which you have rights: %s", rerun.Set("--namespace", rerun.Namespace))}
+	if types := strings.Join(append(o.LeaveOut, refusal.Types...), ","); len(refusal.Types) <= fewRows {
+		hints = append(hints, command.Textf("or do without these types: %s", rerun.Set("--leave-out", rerun.From(&types))))
+	}
+	return nil, command.WithHints(fmt.Errorf("nothing is recorded, because %w", err), hints...)
+}
+
+// RecordingID returns the archive of a recording. Each namespace has its own.
+func (o *Options) RecordingID(ctx context.Context, recorder *apiserver.Recorder) (id store.ArchiveID, uid string, err error) {
+	cluster, err := recorder.Identify(ctx)
+	id = store.ArchiveID{Name: o.ArchiveName, Etcd: store.RecordingFolder}
+	if id.Name == "" {
+		name := strings.TrimSuffix(kubeClusterName(o.Session)+"-"+recorder.Namespace(), "-")
+		id.Name = archiveFolder(name, cmp.Or(cluster.KubeSystemUID, cluster.Cluster.String()))
+	}
+	return id, cmp.Or(o.uid, cluster.KubeSystemUID), err
+}
+
+// runRecording stores all objects once, or follows all changes.
+func (o *Options) runRecording(ctx context.Context) (err error) {
+	recorder, err := o.OpenRecorder(ctx)
+	if err != nil {
+		return err
+	}
+	id, uid, err := o.RecordingID(ctx, recorder)
+	if err != nil {
+		return err
+	}
+	options, bucket, err := o.createArchive(ctx, id, uid)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, bucket.Close()) }()
+	options.Recorder, options.WaitWhenFull = recorder, o.InPod
+	if o.Follow {
+		return o.followInto(ctx, nil, options)
+	}
+	return o.addBase(ctx, nil, options, bucket)
+}
+
+// viewRecorded says that an archive is a recording, and what it has. r may be nil.
+func viewRecorded(s *render.Screen, r *store.Recorded) {
+	if r == nil {
+		return
+	}
+	where := "all namespaces"
+	if r.Namespace != "" {
+		where = "namespace " + r.Namespace
+	}
+	s.Fact("recording", s.Count(int64(len(r.Types)), "type")+" in "+where+"; it is for undo, and no backup of etcd")
+	if s.Wide {
+		s.Fact("types", strings.Join(r.Types, ", "))
+	}
+	if len(r.LeftOut) > 0 && s.Wide {
+		s.Fact("left out", strings.Join(r.LeftOut, ", "))
+	} else if len(r.LeftOut) > 0 {
+		s.Fact("left out", store.FirstOf(r.LeftOut))
+	}
+}

@@ -1,0 +1,283 @@
+package apiserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+)
+
+const (
+	// lookEvery is how often the present revision is read, which shows that the API server answers.
+	lookEvery = 2 * time.Second
+	// discoverEvery is how often the types are asked for. A change of a definition has that done at the next look.
+	discoverEvery = 30 * time.Second
+	// patienceWithType is how long a type may fail while the API server answers, before that is reported.
+	patienceWithType = 20 * time.Second
+)
+
+// ErrOtherHistory means that the API server no longer has the recorded cluster, or that it went back in time.
+var ErrOtherHistory = errors.New("the API server has another history than the recorded one")
+
+// RecordState is how a recording goes.
+type RecordState struct {
+	Lost    error // why the API server doesn't answer; nil if it does
+	Head    segment.Revision
+	Failing []past.LeftOut // the types that should be followed, and can't be
+}
+
+// recording is one call of [Recorder.Changes].
+type recording struct {
+	*Recorder
+	identity segment.Identity
+	report   func(RecordState)
+	entries  chan recorded
+
+	// Only the goroutine of supervise uses these.
+	head       segment.Revision
+	discovered segment.Revision // at this revision, there were no other types than the followed and the left out ones
+	answers    time.Time        // since when the API server has answered; zero if it doesn't
+	reported   string
+
+	mu        sync.Mutex
+	followers map[string]*follower // by their folders; nil before the first discovery
+	leftOut   []past.LeftOut       // by the last discovery
+	coverage  past.Coverage        // what was sent last
+	due       time.Time            // of the next discovery
+	behind    bool                 // a type is about to be watched again
+}
+
+// Changes passes all changes after a revision to take, until ctx ends. It goes on while the API server is away. report is called
+// whenever that or the failing types change. Other errors than those of take and ctx are [ErrOtherHistory].
+func (r *Recorder) Changes(ctx context.Context, after segment.Progress, id segment.Identity, take func(segment.Record) error, report func(RecordState)) error {
+	c := &recording{Recorder: r, identity: id, report: report, entries: make(chan recorded), head: after.Revision, discovered: after.Revision, behind: true}
+	after.Time = after.Time.Round(0)
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return c.supervise(ctx) })
+	group.Go(func() error { return c.collect(ctx, &sequence{clock: r.clusterTime, last: after}, take) })
+	return group.Wait()
+}
+
+// collect brings the entries into order. At the end, it passes on all that waits.
+func (c *recording) collect(ctx context.Context, q *sequence, take func(segment.Record) error) error {
+	ticker := time.NewTicker(usualWait / 5)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return errors.Join(q.release(time.Now().AddDate(1, 0, 0), take), ctx.Err())
+		case e := <-c.entries:
+			q.add(e)
+			if strings.Contains(e.key, "/"+definitions+"/") {
+				c.locked(func() { c.due = time.Time{} })
+			}
+			if !q.isFull() {
+				continue
+			}
+		case <-ticker.C:
+		}
+		wait := usualWait
+		if c.isBehind() {
+			wait = longestWait
+		}
+		if err := q.release(time.Now().Add(-wait), take); err != nil {
+			return err
+		}
+	}
+}
+
+func (c *recording) locked(do func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	do()
+}
+
+// isBehind reports whether a type is not watched, and may be again soon.
+func (c *recording) isBehind() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.behind || slices.ContainsFunc(slices.Collect(maps.Values(c.followers)), func(f *follower) bool {
+		t := f.trouble.Load()
+		return t != nil && time.Since(t.since) < longestWait
+	})
+}
+
+// supervise keeps a follower running for each type, and says how far the cluster is.
+func (c *recording) supervise(ctx context.Context) error {
+	defer func() {
+		for _, f := range c.followers {
+			f.stop()
+		}
+	}()
+	for {
+		err := c.look(ctx)
+		if errors.Is(err, ErrOtherHistory) || ctx.Err() != nil {
+			return errors.Join(err, ctx.Err())
+		}
+		state := RecordState{Lost: err, Head: c.head}
+		if err != nil {
+			c.answers = time.Time{}
+			c.locked(func() { c.behind, c.due = true, time.Time{} })
+		} else if c.answers.IsZero() {
+			c.answers = time.Now()
+		}
+		if err == nil {
+			state.Failing = c.review(ctx)
+		}
+		if summary := fmt.Sprint(err == nil, state.Failing); summary != c.reported {
+			c.reported = summary
+			c.report(state)
+		}
+		if err := deadline.Sleep(ctx, lookEvery); err != nil {
+			return err
+		}
+	}
+}
+
+// look reads the present revision, and the types if that is due.
+func (c *recording) look(ctx context.Context) error {
+	head, err := c.Head(ctx)
+	if err != nil {
+		return err
+	}
+	if head < c.head {
+		return fmt.Errorf("%w: it is at revision %d, and had been at %d", ErrOtherHistory, head, c.head)
+	}
+	c.head = head
+	due := false
+	c.locked(func() {
+		due = time.Now().After(c.due)
+		if due {
+			c.due = time.Now().Add(discoverEvery)
+		}
+	})
+	if !due && !slices.ContainsFunc(slices.Collect(maps.Values(c.followers)), (*follower).hasEnded) {
+		return nil
+	}
+	id, err := c.Identify(ctx)
+	if err != nil {
+		return err
+	}
+	if id.KubeSystemUID != "" && id.Cluster != c.identity.Cluster {
+		return fmt.Errorf("%w: its namespace kube-system has the UID %s", ErrOtherHistory, id.KubeSystemUID)
+	}
+	return c.discover(ctx)
+}
+
+// discover starts the followers of new types, and ends those of types that are gone.
+func (c *recording) discover(ctx context.Context) error {
+	runs := func(t *table) bool { f := c.followers[t.folder]; return f != nil && !f.hasEnded() }
+	tables, leftOut, err := c.types(ctx, runs)
+	if err != nil {
+		return err
+	}
+	isIn := func(list []past.LeftOut, folder string) bool {
+		return slices.ContainsFunc(list, func(l past.LeftOut) bool { return strings.HasPrefix(folder, l.Keys) })
+	}
+	next := map[string]*follower{}
+	for _, t := range tables {
+		f := c.followers[t.folder]
+		if f == nil {
+			f = &follower{position: int64(c.discovered), unsent: isIn(c.leftOut, t.folder)}
+			f.isNew = c.followers != nil && !f.unsent
+		}
+		if f.done == nil || f.hasEnded() {
+			c.start(ctx, f, t)
+		}
+		next[t.folder] = f
+	}
+	for folder, f := range c.followers {
+		switch {
+		case next[folder] != nil:
+		case !f.hasEnded() || isIn(leftOut, folder): // it may still get the last deletions, or the type may be served again
+			next[folder] = f
+		default:
+			err = errors.Join(err, f.sendDeletions(ctx, nil, int64(c.head)))
+		}
+	}
+	c.discovered = c.head
+	c.locked(func() { c.followers, c.leftOut = next, leftOut })
+	return err
+}
+
+func (c *recording) start(ctx context.Context, f *follower, t *table) {
+	f.table, f.out, f.done = t, c.entries, make(chan struct{})
+	f.gap = func(name string) { c.sendCoverage(ctx, nil, name) }
+	f.trouble.Store(&trouble{since: time.Now()})
+	running, cancel := context.WithCancel(ctx)
+	f.cancel = cancel
+	go func() {
+		defer cancel()
+		f.run(running)
+	}()
+}
+
+func (f *follower) stop() {
+	f.cancel()
+	<-f.done
+}
+
+func (f *follower) hasEnded() bool {
+	select {
+	case <-f.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// review returns the types that fail. Unless others are still catching up, it notes that all is recorded up to the present revision.
+func (c *recording) review(ctx context.Context) (failing []past.LeftOut) {
+	leftOut, behind := append([]past.LeftOut{}, c.leftOut...), false
+	for _, folder := range slices.Sorted(maps.Keys(c.followers)) {
+		f := c.followers[folder]
+		switch t := f.trouble.Load(); {
+		case t == nil, f.hasEnded():
+		case t.err != nil && min(time.Since(t.since), time.Since(c.answers)) > patienceWithType:
+			leftOut = append(leftOut, f.leftOut(t.err))
+		default:
+			behind = true
+		}
+	}
+	c.locked(func() { c.behind = behind })
+	c.sendCoverage(ctx, leftOut, "")
+	if !behind {
+		c.send(ctx, recorded{revision: c.head})
+	}
+	return slices.DeleteFunc(leftOut, func(l past.LeftOut) bool { return l.Failure == "" })
+}
+
+// sendCoverage records a gap in a type, or else what is left out, if that has changed.
+func (c *recording) sendCoverage(ctx context.Context, leftOut []past.LeftOut, gap string) {
+	var coverage past.Coverage
+	changed := gap != ""
+	c.locked(func() {
+		if gap == "" {
+			changed = !slices.EqualFunc(leftOut, c.coverage.LeftOut, func(a, b past.LeftOut) bool { return a.Keys == b.Keys })
+			c.coverage.LeftOut = slices.Clone(leftOut)
+		}
+		coverage = c.coverage
+	})
+	coverage.Namespace, coverage.Gaps = c.options.Namespace, strings.Fields(gap)
+	if changed {
+		c.send(ctx, coverageEntry(coverage))
+	}
+}
+
+func (c *recording) send(ctx context.Context, e recorded) {
+	e.arrived = time.Now()
+	select {
+	case c.entries <- e:
+	case <-ctx.Done():
+	}
+}

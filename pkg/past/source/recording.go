@@ -1,0 +1,89 @@
+package source
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"strings"
+
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+)
+
+// AllTypes stands in [past.Coverage.Gaps] for a time in which nothing was recorded.
+const AllTypes = "all types"
+
+// readCoverage finds out whether a backup is a recording, and what that has. The gaps before a revision don't matter.
+func (s Spec) readCoverage(ctx context.Context, state *State, since int64) (err error) {
+	state.Coverage, err = past.ReadCoverage(ctx, state, since)
+	if state.Coverage == nil {
+		return err
+	}
+	if s.Prefix != "" && s.Prefix != past.RecordingPrefix {
+		return fmt.Errorf("a recording can't be compared with an etcd whose keys begin with %s", s.Prefix)
+	}
+	state.Prefix = past.RecordingPrefix
+	return nil
+}
+
+func (j *joined) readCoverage(ctx context.Context) error {
+	before, beforeErr := past.ReadCoverage(ctx, j.earlier, 0)
+	after, afterErr := past.ReadCoverage(ctx, j.Source, 0)
+	if after != nil {
+		j.recorded = after.Join(before)
+	}
+	return errors.Join(beforeErr, afterErr)
+}
+
+// recordedBetween yields what differs between the end of one timeline of a recording and the beginning of the next, as changes of
+// the first revision. It leaves out what either of them doesn't cover, and the clock: it is not known when these changes were made.
+func (j *joined) recordedBetween(ctx context.Context, key string) iter.Seq2[past.Change, error] {
+	span := past.Span{From: key, End: key + "\x00"}
+	if folder, is := strings.CutSuffix(key, "/"); is {
+		span.End = folder + "0"
+	}
+	choose := func(p past.Pair) past.Sides {
+		wanted := p.Key != past.ClockKey && j.recorded.Has(p.Key)
+		return past.Sides{Was: wanted && p.Was != nil, Is: wanted && p.Is != nil}
+	}
+	return func(yield func(past.Change, error) bool) {
+		if key == past.CoverageKey {
+			for kv, err := range j.Source.Range(ctx, span, j.first) {
+				yield(past.Change{KeyValue: kv}, err)
+			}
+			return
+		}
+		for pair, err := range past.Differing(ctx, past.View{Source: j.earlier, Revision: j.last}, past.View{Source: j.Source, Revision: j.first}, span, "", choose) {
+			if err != nil {
+				yield(past.Change{}, err)
+				return
+			}
+			for _, change := range j.changesOf(pair) {
+				if !yield(change, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// changesOf returns the changes that lead from one side of a pair to the other.
+func (j *joined) changesOf(p past.Pair) (changes []past.Change) {
+	deletion := past.Change{KeyValue: past.KeyValue{Key: p.Key, ModRevision: j.first}, Deleted: true}
+	if p.Is == nil {
+		return []past.Change{deletion}
+	}
+	now := past.KeyValue{Key: p.Key, Value: p.Is.Value, CreateRevision: j.first, ModRevision: j.first}
+	switch {
+	case p.Was == nil:
+	case bytes.Equal(p.Was.Value, p.Is.Value):
+		return nil
+	case past.SameObject(*p.Was, *p.Is):
+		now.CreateRevision, now.MayBeOlder = p.Was.CreateRevision, p.Was.MayBeOlder
+	default:
+		deletion.ModRevision = max(j.first-1, j.last+1)
+		changes = append(changes, deletion)
+	}
+	return append(changes, past.Change{KeyValue: now})
+}
