@@ -67,9 +67,9 @@ drills: $(if $(PROGRAM)$(filter -unforeseen,$(FLAGS)),,build) ## follow the prog
 	@bin/drill $(if $(SEEDS),-seeds '$(SEEDS)') $(if $(FROM),-from '$(FROM)') $(if $(SEED),-seed '$(SEED)') $(if $(ACCESS),-access '$(ACCESS)') \
 		$(if $(PROGRAM),-program '$(PROGRAM)') $(if $(KEEP),-keep '$(KEEP)') $(FLAGS)
 
-accidents: ## undelete random accidents and undo random actions on real API servers (SEEDS=20 FROM=1, or SEED=17; ONLY=Accidents or Actions; PROGRAM=file; without etcd: ROLE=admin or ROLE=user)
+accidents: ## undelete random accidents and undo random actions on real API servers (SEEDS=20 FROM=1, or SEED=17; ONLY=Accidents or Actions; PROGRAM=file; without etcd: ROLE=admin or ROLE=user, and RECORDED=1)
 	go test -tags drills -count=1 -timeout 0 $(if $(SEED),-v) -run '^Test($(or $(ONLY),Accidents|Actions))$$' ./test/drill/accident -seeds '$(if $(SEED),1,$(or $(SEEDS),20))' -from '$(or $(SEED),$(FROM),0)' \
-		-as '$(ROLE)' $(if $(PROGRAM),-program '$(abspath $(PROGRAM))')
+		-as '$(ROLE)' $(if $(RECORDED),-recorded) $(if $(PROGRAM),-program '$(abspath $(PROGRAM))')
 
 backup-drills: ## take backups for weeks, with random rules and outages, and restore them; needs root on Linux (SEEDS=20 FROM=1, or SEED=17)
 	go test -tags drills -count=1 -timeout 0 -parallel 4 $(if $(SEED),-v) -run TestBackups ./test/drill/backups \

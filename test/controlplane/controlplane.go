@@ -69,6 +69,8 @@ type ControlPlane struct {
 
 	apiServer      string
 	apiServerFlags []string
+	address        string           // of the first API server
+	first          *process.Process // its process
 }
 
 // Start starts a control plane, and waits until its controllers work. The API server also gets apiServerFlags, which
@@ -80,7 +82,7 @@ func Start(t testing.TB, release Release, apiServerFlags ...string) *ControlPlan
 	address := process.FreeAddress(t)
 	c.writeCredentials(t, address)
 	c.apiServer, c.apiServerFlags = filepath.Join(servers, "kube-apiserver"), apiServerFlags
-	c.startAPIServer(t, address)
+	c.address, c.first = address, c.startAPIServer(t, address)
 	manager := start(t, filepath.Join(servers, "kube-controller-manager"), "--kubeconfig="+c.Kubeconfig, "--secure-port=0",
 		"--root-ca-file="+c.file("ca.crt"), "--service-account-private-key-file="+c.file("accounts.key"),
 		"--flex-volume-plugin-dir="+c.file("flex"), "--kube-api-qps=200", "--kube-api-burst=200")
@@ -99,7 +101,15 @@ func (c *ControlPlane) AddAPIServer(t testing.TB) string {
 	return "https://" + address
 }
 
-func (c *ControlPlane) startAPIServer(t testing.TB, address string) {
+// RestartAPIServer kills the first API server, calls meanwhile, and starts it again until t ends.
+func (c *ControlPlane) RestartAPIServer(t testing.TB, meanwhile func()) {
+	t.Helper()
+	c.first.Kill()
+	meanwhile()
+	c.first = c.startAPIServer(t, c.address)
+}
+
+func (c *ControlPlane) startAPIServer(t testing.TB, address string) *process.Process {
 	t.Helper()
 	host, port, _ := net.SplitHostPort(address)
 	api := start(t, c.apiServer, append([]string{
@@ -117,6 +127,7 @@ func (c *ControlPlane) startAPIServer(t testing.TB, address string) {
 	await(t, api, func(ctx context.Context) error {
 		return client.Discovery().RESTClient().Get().AbsPath("/readyz").Do(ctx).Error()
 	})
+	return api
 }
 
 // Etcd is the programs of a control plane's etcd.

@@ -48,6 +48,7 @@ func FreeAddress(t testing.TB) string {
 // Process is a server that was started.
 type Process struct {
 	name  string
+	cmd   *exec.Cmd
 	ended chan struct{} // closed when the process has ended
 }
 
@@ -59,19 +60,24 @@ func Start(t testing.TB, cmd *exec.Cmd) *Process {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	p := &Process{name: filepath.Base(cmd.Path), ended: make(chan struct{})}
+	p := &Process{name: filepath.Base(cmd.Path), cmd: cmd, ended: make(chan struct{})}
 	go func() {
 		defer close(p.ended)
 		_ = cmd.Wait() // the process is killed, so its exit code means nothing
 	}()
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // an error means that it has already ended
-		<-p.ended
+		p.Kill()
 		if t.Failed() {
 			t.Logf("%v\n%s", cmd.Args, log.String())
 		}
 	})
 	return p
+}
+
+// Kill ends the process, and waits for that.
+func (p *Process) Kill() {
+	_ = p.cmd.Process.Kill() // an error means that it has already ended
+	<-p.ended
 }
 
 // Until waits until ready returns no error, for at most half a minute.

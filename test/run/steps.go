@@ -23,7 +23,10 @@ func packageSteps() []step {
 		{name: "drills", about: "a few drills with fixed seeds", calls: []call{
 			{flags: []string{"-tags=drills", "-run=^TestFixedSeeds$"}, packages: []string{"./test/drill"}, cluster: true},
 			{flags: []string{"-tags=drills", "-run=^TestBackups$"}, packages: []string{"./test/drill/backups"}, cluster: true},
-			{flags: []string{"-tags=drills", "-run=^Test(Accidents|Actions|StoredForms)$"}, packages: []string{"./test/drill/accident"}, cluster: true, beside: true},
+			{
+				flags:    []string{"-tags=drills", "-run=^Test(Accidents|Actions|StoredForms|Recording)$"},
+				packages: []string{"./test/drill/accident"}, cluster: true, beside: true,
+			},
 		}},
 		{
 			name: "memory", about: "every command that only reads, against a member with a memory limit", suite: all,

@@ -106,6 +106,7 @@ func (c *cluster) drillAction(t *testing.T, p plot) {
 	c.Kubectl(t, "", "label", "namespace", p.namespace, "drill=yes")
 	c.install(t, p, p.before)
 	c.create(t, story{}, &thing{kind: kindNamed("ConfigMap"), namespace: p.namespace, name: "other"}, "old", map[*thing]types.UID{})
+	c.recordStory(t, p.story)
 	time.Sleep(pause)
 	want, intact := c.dump(t, p), c.advance(t)
 
@@ -116,6 +117,7 @@ func (c *cluster) drillAction(t *testing.T, p plot) {
 		_, err := objects.Patch(t.Context(), name, types.MergePatchType, []byte(patch), metav1.PatchOptions{FieldManager: "bystander"})
 		must(t, err)
 	}
+	c.forgetRecorded(t)
 	if p.role != "" {
 		c.letIn(t, p.story, intact)
 	}
@@ -234,8 +236,8 @@ func (c *cluster) act(t *testing.T, p plot) {
 }
 
 // newestAction returns the ID of the newest action that is neither the bystander's nor the drill's own.
-func (c *cluster) newestAction(t *testing.T, p plot) string {
-	out, _ := c.run(t, "history", "-n", p.namespace, "-o", "json")
+func (c *cluster) newestAction(t *testing.T, p plot, flags ...string) string {
+	out, _ := c.run(t, append([]string{"history", "-n", p.namespace, "-o", "json"}, flags...)...)
 	_, text, _ := strings.Cut("\n"+out, "\n{")
 	var list struct{ Actions []struct{ ID, Client string } }
 	if err := json.NewDecoder(strings.NewReader("{" + text)).Decode(&list); err != nil {

@@ -36,7 +36,8 @@ type cluster struct {
 	key     key // for Secrets, if they are encrypted
 	keyFile string
 
-	operator string // the kubeconfig of one who has no etcd
+	operator  string     // the kubeconfig of one who has no etcd
+	recording *recording // is read in place of the cluster's own history, unless it is nil
 }
 
 func startCluster(t *testing.T, encrypted bool) *cluster {

@@ -30,6 +30,7 @@ var (
 	clusters = flag.Int("clusters", 4, "how many control planes may run side by side")
 	program  = flag.String("program", "", "the `file` to test (default a new build)")
 	as       = flag.String("as", "", "hide etcd, and be an admin, or a user with one namespace")
+	recorded = flag.Bool("recorded", false, "with -as: read a recording, after etcd has forgotten the accident")
 )
 
 // seedsPerCluster is how many drills are worth the start of a control plane.
@@ -157,6 +158,10 @@ func (c *cluster) play(t *testing.T, s story, has map[string]string) (j judge, a
 	if j.allCopies {
 		c.awaitForgetting(t, since)
 	}
+	c.recordStory(t, s)
+	if c.recording != nil {
+		since = c.recording.stored.Load()
+	}
 	if s.decoy != nil {
 		c.create(t, s, s.decoy, "old", uids)
 	}
@@ -193,6 +198,7 @@ func (c *cluster) play(t *testing.T, s story, has map[string]string) (j judge, a
 	if !s.hurries {
 		c.quiet(t, 2*time.Second)
 	}
+	c.forgetRecorded(t)
 	if s.role != "" {
 		c.letIn(t, s, intact)
 	}
@@ -276,6 +282,7 @@ func (s story) names() []string {
 // run runs the program. It returns all that it printed, and whether its exit code was 0.
 func (c *cluster) run(t *testing.T, args ...string) (out string, ok bool) {
 	t.Helper()
+	args = c.withRecording(t, args)
 	if c.operator == "" && !slices.Contains(args, "--endpoints") {
 		args = append(args, "--endpoints", c.Endpoint)
 	}

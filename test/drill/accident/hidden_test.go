@@ -59,6 +59,9 @@ func (s *story) hide(as role, seed uint64) {
 		s.strike(d, func(t *thing) bool { return t.namespace != "" && !t.controlled })
 	}
 	s.fault = pick(d, "", "", failedRequest, cutConnection, compaction, unreadableType, timestamps)
+	if *recorded { // these faults are about the API server's own history
+		s.route, s.fault = toFirst, pick(d, "", "", failedRequest, cutConnection)
+	}
 }
 
 // letIn writes the operator's kubeconfig. It leads to a load balancer, which signs each request in, and has the
