@@ -53,7 +53,8 @@ const backupExample = `  # Write a snapshot into this folder, named etcd-<cluste
   # Write to standard output, without Kubernetes
   kubectl etcd backup -f - --endpoints https://10.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key | gzip > snapshot.db.gz`
 
-const backupLong = `Writes an etcd snapshot to a file, or backs up into an archive.
+const backupLong = `Writes an etcd snapshot to a file, or backs up into an archive. Where etcd is hidden, --through-api
+records the API server's objects instead, for undo.
 
 The snapshot comes from the least busy follower that the others confirm. Without a quorum it is saved
 too, but the exit code is 1, because the latest writes may be missing. The file appears only when it
@@ -71,10 +72,6 @@ If the archive is damaged or has lost backups, a new one is still stored, but th
 The --keep rules and --max-size delete old backups once the new one is verified. Without an archive,
 they delete only the snapshots in this folder that backup has named for the same cluster, with a rule.
 An archive keeps its earlier rules and keys, until --drop-rule or --drop-recipient ends them.
-
---through-api records the objects that the API server shows, into an archive of their own. It needs
-only the rights list and watch, and with -n only those in one namespace. history, undo and undelete
-read such a recording, but no etcd can be restored from it.
 
 A backup has only etcd's data. To rebuild lost machines, you also need a node's keys and
 manifests. The agent stores them, and -o wide shows how to save them.`
@@ -109,7 +106,7 @@ func NewBackupCommand(s *cli.Session) *cobra.Command {
 		}),
 	}
 	c.Flags().StringVarP(&o.file, "file", "f", "", "snapshot `FILE` to write, or - for standard output (default etcd-<cluster>-<UTC time>.db)")
-	c.Flags().StringVar(&o.from, "from", "", "read from this `MEMBER` only: its name, or the name of its pod or node")
+	c.Flags().StringVar(&o.from, "from", "", "read only from this `MEMBER`: its name, pod or node")
 	c.Flags().StringVar(&o.AbortAtQuota, "abort-at-quota", "90%", "stop if the database grows to this `SHARE` of its quota meanwhile")
 	c.Flags().BoolVar(&o.overwrite, "overwrite", false, "replace an existing file, once the new one is complete")
 	o.AddArchiveFlags(c.Flags())
@@ -126,18 +123,18 @@ func NewBackupCommand(s *cli.Session) *cobra.Command {
 // AddArchiveFlags adds the flags for a backup into an archive.
 func (o *Options) AddArchiveFlags(flags *pflag.FlagSet) {
 	o.AddWriter(flags)
-	flags.BoolVar(&o.Follow, "follow", false, "keep running: a full backup every --every, the changes every --flush")
+	flags.BoolVar(&o.Follow, "follow", false, "keep running, and store every change too")
 	flags.DurationVar(&o.Every, "every", 30*time.Minute, "with --follow: `TIME` between full backups")
-	flags.DurationVar(&o.Flush, "flush", 10*time.Second, "with --follow: `TIME` between uploads of changes")
-	flags.BoolVar(&o.DryRun, "dry-run", false, "with --archive: estimate size and load of a continuous backup; writes nothing")
+	flags.DurationVar(&o.Flush, "flush", 10*time.Second, "with --follow: `TIME` between uploads")
+	flags.BoolVar(&o.DryRun, "dry-run", false, "only estimate the size and load of a continuous backup")
 	o.AddScratch(flags)
-	flags.StringVar(&o.SpoolMax, "spool-max", "1GiB", "with --follow: maximum `SIZE` of changes waiting for an unreachable archive")
+	flags.StringVar(&o.SpoolMax, "spool-max", "1GiB", "maximum `SIZE` of changes not yet stored")
 	flags.StringVar(&o.Rate, "rate", "0", "maximum `SPEED` of a full backup per second, such as 20MB; 0 for no limit")
-	flags.StringVar(&o.Metrics, "metrics", "", "with --follow: serve Prometheus metrics on this `ADDRESS`, such as 127.0.0.1:9979")
+	flags.StringVar(&o.Metrics, "metrics", "", "`ADDRESS` for Prometheus metrics, such as 127.0.0.1:9979")
 	flags.StringVar(&o.Heartbeat.flag, cli.HeartbeatFlag, "", "call this `URL` while backups succeed; off for none (or "+cli.HeartbeatEnv+")")
 	o.Keep.add(flags)
 	o.addRecord(flags)
-	flags.StringVar(&o.uid, "cluster-uid", "", "refuse an etcd unless its namespace kube-system has this `UID`")
+	flags.StringVar(&o.uid, "cluster-uid", "", "refuse an etcd unless its kube-system has this `UID`")
 	flags.StringVar(&o.archiveEtcd, "archive-etcd", "", "`NAME` of the etcd in the archive (default main, events, …)")
 	flags.Lookup("archive-etcd").Hidden = true // the agents' pods have it; people use --etcd
 	flags.BoolVar(&o.Keep.All, "keep-all", false, "keep all backups forever; --follow needs this or a rule")

@@ -25,8 +25,8 @@ type RecordingFlags struct {
 
 // AddRecording adds the flags.
 func (f *RecordingFlags) AddRecording(flags *pflag.FlagSet) {
-	flags.BoolVar(&f.ThroughAPI, "through-api", false, "record the objects through the API server, for undo; this is no backup of etcd")
-	flags.StringSliceVar(&f.LeaveOut, "leave-out", nil, "with --through-api: don't record these `TYPES`, such as secrets")
+	flags.BoolVar(&f.ThroughAPI, "through-api", false, "record objects for undo; this is no backup of etcd")
+	flags.StringSliceVar(&f.LeaveOut, "leave-out", nil, "don't record these `TYPES`, such as secrets")
 }
 
 // checkRecording refuses what a recording can't be.
