@@ -39,7 +39,7 @@ func (e *ForbiddenError) Error() string {
 	const few = 4
 	more := ""
 	if len(e.Types) > few {
-		more = fmt.Sprintf(" and %d more types", len(e.Types)-few)
+		more = fmt.Sprintf(" and %d more", len(e.Types)-few)
 	}
 	return "you may not list and watch " + strings.Join(e.Types[:min(len(e.Types), few)], ", ") + more
 }

@@ -151,7 +151,7 @@ func (f *follower) watch(ctx context.Context) error {
 		return err
 	}
 	defer changes.Stop()
-	accepted := time.AfterFunc(quiet, func() { f.trouble.Store(nil) }) // a refusal comes as the first event
+	accepted := time.AfterFunc(deadline.Scale(ctx, quiet), func() { f.trouble.Store(nil) }) // a refusal comes as the first event
 	defer accepted.Stop()
 	for event := range changes.ResultChan() {
 		if err := f.take(ctx, event); err != nil {
