@@ -8,7 +8,7 @@ import (
 func TestReleasedRecordingThroughTheAPIServer(t *testing.T) {
 	enterArchives(t, "911d452c")
 	const archive = " --archive recording --identity archive-key.txt"
-	checkContains(t, run(t, "backups --late-after never -o json"+archive), []byte(`{"items": [{"verdict": "ok"}]}`))
+	checkContains(t, run(t, "backups --late-after never -o json"+archive), []byte(`{"items": [{"verdict": "ok"}, {"verdict": "ok", "reason": "gap"}]}`))
 	run(t, "verify --late-after never"+archive)
 	changes := run(t, "tail -n shop --until 479 -o json"+archive)
 	if want := read(t, "changes.jsonl"); !bytes.Equal(changes, want) {
