@@ -55,7 +55,7 @@ test "$(kubectl get secret password -n shop -o 'jsonpath={.metadata.uid}')" = "$
 
 say "Overwrite a setting by mistake, and undo that action"
 run kubectl create configmap settings -n shop --from-literal=color=green
-run kubectl patch configmap settings -n shop -p '{"data":{"color":"red"}}'
+run kubectl patch configmap settings -n shop -p "'{\"data\":{\"color\":\"red\"}}'"
 run kubectl etcd history -n shop
 run kubectl etcd undo "$(kubectl etcd history -n shop -o 'jsonpath={.actions[0].id}')" --yes
 test "$(kubectl get configmap settings -n shop -o 'jsonpath={.data.color}')" = green
