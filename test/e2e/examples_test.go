@@ -50,7 +50,7 @@ const certificatesInEnv = "ETCDCTL_CACERT=ca.crt ETCDCTL_CERT=client.crt ETCDCTL
 
 const newKey = "kubectl etcd keygen -f new-key.txt"
 
-const recordOnce = "kubectl etcd backup --through-api --archive recording --recipient $(grep -o 'age1[a-z0-9]*' archive-key.txt | head -1)"
+const recordOnce = "kubectl etcd backup --through-api --archive recording --recipient age1…"
 
 const deleteSignKey = "kubectl --kubeconfig /etc/kubernetes/admin.conf delete secret -n kube-system kubectl-etcd-agent-sign-key --ignore-not-found"
 
@@ -466,7 +466,7 @@ func (b *exampleBench) run(t *testing.T, line string, how exampleRun) {
 		}
 	}
 	if how.first != "" {
-		if out, err := b.shell(t, dir, "", how.first).CombinedOutput(); err != nil {
+		if out, err := b.shell(t, dir, "", strings.ReplaceAll(how.first, "age1…", b.recipient)).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v: %s", how.first, err, out)
 		}
 	}
