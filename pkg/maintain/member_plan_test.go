@@ -249,3 +249,15 @@ func TestInitialCluster(t *testing.T) {
 type cutOffError struct{ error }
 
 func (cutOffError) KubeletCutOff() bool { return true }
+
+func TestAPromotionIsOverOnlyWhenTheMemberKnowsOfIt(t *testing.T) {
+	o := cast(3)
+	change := &memberChange{list: memberIDs(*o)}
+	if err := change.checkVoter(*o, 3); err != nil {
+		t.Fatal(err)
+	}
+	o.Members[2].Status.Learner = true
+	if err := change.checkVoter(*o, 3); err == nil {
+		t.Error("a member that calls itself a learner passes for a voter")
+	}
+}

@@ -61,7 +61,7 @@ func (c *memberChange) checkVoter(overview etcd.Overview, id etcd.ID) error {
 	switch {
 	case !ok || view.Member == nil:
 		return withNext(fmt.Errorf("%w: %s is no longer in the member list", ErrUnready, id), seeMembers)
-	case view.Member.Learner:
+	case isLearner(view): // it applies its own promotion later than the leader
 		return withNext(fmt.Errorf("%w: it is still a learner", ErrUnready), seeMembers)
 	case view.Source != "" && !view.Healthy:
 		return fmt.Errorf("%w: it is not healthy%s", ErrUnready, because(view))
