@@ -121,8 +121,8 @@ push-image: ## push the image from dist to its registry, with docker's login (VE
 test-cluster-tool:
 	@go build -o $(TESTCLUSTER) ./test/cluster/cmd/testcluster
 
-cluster: test-cluster-tool ## start a real control plane and leave it running (NODES=3, VERSION=1.30 or 1.34, CLUSTER=name, KIND=k3s or external, WORKERS=1, ENCRYPTED=1 encrypts Secrets, EVENTS=1 adds an etcd for events)
-	@$(TESTCLUSTER) up --cluster '$(CLUSTER)' --nodes '$(NODES)' $(if $(KIND),--kind '$(KIND)') $(if $(WORKERS),--workers '$(WORKERS)') $(if $(ENCRYPTED),--encrypted) $(if $(EVENTS),--events)
+cluster: test-cluster-tool ## start a real control plane and leave it running (NODES=3, VERSION=1.30 or 1.34, CLUSTER=name, KIND=k3s or external, WORKERS=1, ENCRYPTED=1 encrypts Secrets, EVENTS=1 adds an etcd for events, HIDDEN=1 shows only the workers)
+	@$(TESTCLUSTER) up --cluster '$(CLUSTER)' --nodes '$(NODES)' $(if $(KIND),--kind '$(KIND)') $(if $(WORKERS),--workers '$(WORKERS)') $(if $(ENCRYPTED),--encrypted) $(if $(EVENTS),--events) $(if $(HIDDEN),--hidden)
 
 cluster-kubeconfig: test-cluster-tool ## print the path of its kubeconfig (make -s)
 	@$(TESTCLUSTER) kubeconfig --cluster '$(CLUSTER)'

@@ -13,6 +13,12 @@ admitKeys: false
 # Store everything as plain text, including every Secret, instead of using recipients.
 noEncryption: false
 
+# Where etcd is hidden, as on EKS, GKE and AKS: run one pod that records all objects through the API server, for undo. That is
+# no backup of etcd. Its role can read every Secret. It needs a bucket, and uses none of the values for etcd and the nodes.
+throughAPI: false
+# With throughAPI: the types that are not recorded, as kubectl api-resources names them, such as [secrets].
+leaveOut: null
+
 # Each agent also stores its node's /etc/kubernetes, encrypted: the CA keys, the encryption keys and the manifests.
 # They are needed to rebuild the cluster when its machines are gone. Whoever has the bucket and the private key is then
 # an administrator of the cluster, and the agents can read the CA keys.

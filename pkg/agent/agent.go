@@ -5,7 +5,9 @@
 // them into a cluster, or remove them. [Ask] gets a [Report] from each agent, and [Judge] says what the reports mean
 // for the backup.
 //
-// The pods use their node's own client certificate. They need no permissions in Kubernetes. They see the CA's private
+// Where etcd is hidden, a [Recorder] records through the API server instead. It shares the installer and the reports.
+//
+// The other agents' pods use their node's own client certificate. They need no permissions in Kubernetes. They see the CA's private
 // key only if they store their nodes' files, which a rebuild of the cluster needs.
 package agent
 
@@ -18,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/node"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // Options describe the agent's pod and the command that it runs.
@@ -43,7 +46,10 @@ type Options struct {
 	Node  string
 	Nodes Placement
 
-	// The rest is only for DaemonSet.
+	// The rest is only for DaemonSet and NewRecorder.
+
+	// ThroughAPI makes the agent a recorder. It uses nothing of a node.
+	ThroughAPI bool
 
 	// Writer is the public key of SignKey, for the readers that find the archive through the agents. It is optional.
 	Writer string
@@ -101,6 +107,14 @@ func Flags(pod corev1.PodSpec, name string) (values []string) {
 		}
 	}
 	return values
+}
+
+// ArchiveEtcd returns what an agent's archive calls the etcd, or the recording.
+func ArchiveEtcd(pod corev1.PodSpec) string {
+	if slices.ContainsFunc(pod.Containers, func(c corev1.Container) bool { return slices.Contains(c.Args, "--through-api") }) {
+		return store.RecordingFolder
+	}
+	return Flag(pod, "--archive-etcd")
 }
 
 // FlagName returns today's name of a flag in an agent's pod, without dashes. Installed DaemonSets may have two earlier ones.
@@ -192,6 +206,12 @@ func backupContainer(o Options, command ...string) corev1.Container {
 		c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "archive", MountPath: o.Folder})
 		c.SecurityContext.Capabilities.Add = []corev1.Capability{"DAC_OVERRIDE"} // the folder may belong to any user
 	}
+	addLogin(&c, o)
+	return c
+}
+
+// addLogin gives a container the signing key, and the store's credentials.
+func addLogin(c *corev1.Container, o Options) {
 	if o.SignKey != "" {
 		c.Args = append(c.Args, "--sign-key", path.Join(keyDir, "sign-key"))
 		c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "sign-key", MountPath: keyDir, ReadOnly: true})
@@ -199,7 +219,6 @@ func backupContainer(o Options, command ...string) corev1.Container {
 	if o.EnvFrom != "" {
 		c.EnvFrom = []corev1.EnvFromSource{{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: o.EnvFrom}}}}
 	}
-	return c
 }
 
 // volumes mounts the node's three certificate files one by one, so that a pod without Options.NodeFiles can't read the
@@ -209,10 +228,12 @@ func volumes(o Options) []corev1.Volume {
 		host, _ := certificateMount(path, NodeEnv)
 		return corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{HostPath: host}}
 	}
-	list := []corev1.Volume{
-		file("ca", o.CA), file("cert", o.Cert), file("key", o.Key),
-		{Name: "scratch", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}},
-	}
+	return append([]corev1.Volume{file("ca", o.CA), file("cert", o.Cert), file("key", o.Key)}, storeVolumes(o)...)
+}
+
+// storeVolumes returns the volumes that any writer needs.
+func storeVolumes(o Options) []corev1.Volume {
+	list := []corev1.Volume{{Name: "scratch", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}}
 	if o.Folder != "" {
 		kind := corev1.HostPathDirectory // if it is missing, its share is not mounted yet
 		list = append(list, corev1.Volume{Name: "archive", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: o.Folder, Type: &kind}}})

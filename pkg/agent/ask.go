@@ -49,6 +49,9 @@ func nodeOf(pod corev1.Pod) string {
 	return cmp.Or(pod.Spec.NodeName, OptionsOf(pod.ObjectMeta, pod.Spec).Node)
 }
 
+// onNode returns " on NODE", or "" for a recorder's pod that has none yet.
+func onNode(node string) string { return strings.TrimSuffix(" on "+node, " on ") }
+
 // Ask asks the pods for their reports, all at once, and gives each the timeout.
 func Ask(ctx context.Context, dial Dial, pods []corev1.Pod, timeout time.Duration) []Agent {
 	ctx, cancel := context.WithTimeout(ctx, timeout)

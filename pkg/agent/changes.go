@@ -52,10 +52,10 @@ type Change struct {
 // Compare returns the settings in which a request differs from the installed agents, sorted by name. It returns none if there
 // are no agents.
 func Compare(installed Installed, r Request) (changes []Change) {
-	if installed.DaemonSet == nil {
+	if installed.Template() == nil {
 		return nil
 	}
-	was, next := settingsOf(*installed.Template()), settingsOf(DaemonSet(r.Options).Spec.Template)
+	was, next := settingsOf(*installed.Template()), settingsOf(r.Options.Template())
 	if r.Options.Folder != "" && r.Options.Node == "" { // Install chooses the node
 		next[nodeSetting] = was[nodeSetting]
 	}

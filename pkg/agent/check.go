@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup/verdict"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -29,6 +29,7 @@ type ReadBack string
 const (
 	WithKey    ReadBack = "decrypted" // with the user's key, unless the archive has no encryption
 	ByChecksum ReadBack = "checksums" // without a key
+	ByRecorder ReadBack = "agent"     // the caller can't reach the store, and the recorder has compared the checksums
 	NotRead    ReadBack = "no"        // the caller can't reach the store
 )
 
@@ -36,11 +37,14 @@ const (
 const writerLimit = 90 * time.Second
 
 // check waits for a backup that the new agents have written, and has it read back by its writer and by the caller.
-func (in *Installer) check(ctx context.Context, p *Plan, set *appsv1.DaemonSet, result *Result) error {
+func (in *Installer) check(ctx context.Context, p *Plan, set podSet, result *Result) error {
 	in.Step("taking a full backup, and reading it back")
 	writer, err := in.firstBackup(ctx, p, set, result)
 	if err != nil {
 		return err
+	}
+	if p.ThroughAPI && result.Backup.Verdict.Has(verdict.Incomplete) {
+		result.Missing = append(result.Missing, result.Backup.Verdict.Why())
 	}
 	proof := cmp.Or(result.Proof, &Proof{Reason: "it is turned off"})
 	if proof.Outcome == Failed {
@@ -50,6 +54,8 @@ func (in *Installer) check(ctx context.Context, p *Plan, set *appsv1.DaemonSet, 
 		return fmt.Errorf("%w: %w", ErrNotReadBack, err)
 	}
 	switch {
+	case p.ThroughAPI && result.ReadBack == NotRead:
+		result.ReadBack = ByRecorder
 	case proof.Outcome != Passed && result.ReadBack == NotRead:
 		result.Missing = append(result.Missing, "a backup is stored, but was not read back: this machine doesn't use the store, and the agent's proof didn't run: "+proof.Reason)
 	case proof.Outcome == Skipped:
@@ -59,7 +65,7 @@ func (in *Installer) check(ctx context.Context, p *Plan, set *appsv1.DaemonSet, 
 }
 
 // firstBackup makes the writer take a base of its own, and prove it. It returns the writer's report after that.
-func (in *Installer) firstBackup(ctx context.Context, p *Plan, set *appsv1.DaemonSet, result *Result) (*Report, error) {
+func (in *Installer) firstBackup(ctx context.Context, p *Plan, set podSet, result *Result) (*Report, error) {
 	const mostTries = 3 // each may take as long as a full backup
 	for tries, since := 0, time.Now(); ; {
 		writer, err := in.writer(ctx, p, set, result)
@@ -79,7 +85,7 @@ func (in *Installer) firstBackup(ctx context.Context, p *Plan, set *appsv1.Daemo
 	}
 }
 
-func (in *Installer) proveOnce(ctx context.Context, p *Plan, set *appsv1.DaemonSet, writer Agent, result *Result) (*Report, error) {
+func (in *Installer) proveOnce(ctx context.Context, p *Plan, set podSet, writer Agent, result *Result) (*Report, error) {
 	if _, err := awaitWork[Report](ctx, in.Dial, writer, BasePath); err != nil {
 		return nil, fmt.Errorf("the agent on %s: %w", writer.Node, err)
 	}
@@ -100,20 +106,27 @@ func (in *Installer) proveOnce(ctx context.Context, p *Plan, set *appsv1.DaemonS
 }
 
 // writer asks the new agents, notes their state in result, and returns the one that writes.
-func (in *Installer) writer(ctx context.Context, p *Plan, set *appsv1.DaemonSet, result *Result) (Agent, error) {
+func (in *Installer) writer(ctx context.Context, p *Plan, set podSet, result *Result) (Agent, error) {
 	pods, err := in.podsOf(ctx, set)
 	if err != nil {
 		return Agent{}, err
 	}
 	pods = slices.DeleteFunc(pods, func(pod corev1.Pod) bool {
-		return !isCurrent(pod, set) || pod.DeletionTimestamp != nil || slices.Contains(p.LeftOut, nodeOf(pod)) && !hasCondition(pod, corev1.PodReady)
+		return !set.isCurrent(pod) || pod.DeletionTimestamp != nil || slices.Contains(p.LeftOut, nodeOf(pod)) && !hasCondition(pod, corev1.PodReady)
 	})
 	result.Backup = Judge(Ask(ctx, in.Dial, pods, deadline.Scale(ctx, askLimit)))[0]
+	result.Backup.Recording = p.ThroughAPI
 	writer, found := result.Backup.Writer()
 	if !found {
 		return writer, fmt.Errorf("no agent writes: %s", strings.Join(result.Backup.Reasons, "; "))
 	}
 	return writer, nil
+}
+
+// CheckStored compares the checksums of a writer's newest base and segment. A recorder does that when it is asked for its base.
+func CheckStored(ctx context.Context, a *store.Archive, writer Report) error {
+	_, err := readBack(ctx, Request{Archive: a}, &writer)
+	return err
 }
 
 // readBack reads the writer's newest base and segment from the store.

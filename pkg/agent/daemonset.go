@@ -46,24 +46,9 @@ func DaemonSet(o Options) *appsv1.DaemonSet {
 	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: maps.Clone(labels)}, Spec: podSpec(o, daemon(o), flushSeconds)}
 	pod := &template.Spec
 	pod.PriorityClassName = "system-node-critical" // it can't move to another node
-	if !o.ClusterDNS {
-		pod.DNSPolicy = corev1.DNSDefault // the cluster's DNS is often down when a backup matters
-	}
-	pod.ServiceAccountName = o.ServiceAccount
-	if o.ServiceAccount != "" && strings.HasPrefix(Flag(*pod, "--archive"), "azblob:") {
-		template.Labels["azure.workload.identity/use"] = "true" // Azure's webhook ignores other pods
-	}
 	addWaiting(pod)
 	addFileFlags(pod, o.NodeFiles)
-	if o.StoreCA != "" {
-		addStoreCA(&template, o.StoreCA)
-	}
-	if o.Heartbeat != "" {
-		addHeartbeat(pod, o.Heartbeat)
-	}
-	if o.Writer != "" {
-		metav1.SetMetaDataAnnotation(&template.ObjectMeta, writerAnnotation, o.Writer)
-	}
+	addStoreAccess(&template, o)
 	return &appsv1.DaemonSet{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DaemonSet"},
 		ObjectMeta: metav1.ObjectMeta{Namespace: o.Namespace, Name: o.Name, Labels: maps.Clone(labels)},
@@ -72,6 +57,35 @@ func DaemonSet(o Options) *appsv1.DaemonSet {
 			// One node at a time, and only while the new agents get ready: wrong settings stop only one of them.
 			UpdateStrategy: appsv1.DaemonSetUpdateStrategy{Type: appsv1.RollingUpdateDaemonSetStrategyType},
 		},
+	}
+}
+
+// Template returns the pod of the agent that the options describe.
+func (o Options) Template() corev1.PodTemplateSpec {
+	if o.ThroughAPI {
+		return recorderPod(o)
+	}
+	return DaemonSet(o).Spec.Template
+}
+
+// addStoreAccess adds to a pod what it needs to reach the store and the heartbeat's service, and what readers need to know.
+func addStoreAccess(template *corev1.PodTemplateSpec, o Options) {
+	pod := &template.Spec
+	if !o.ClusterDNS {
+		pod.DNSPolicy = corev1.DNSDefault // the cluster's DNS is often down when a backup matters
+	}
+	pod.ServiceAccountName = o.ServiceAccount
+	if o.ServiceAccount != "" && strings.HasPrefix(Flag(*pod, "--archive"), "azblob:") {
+		template.Labels["azure.workload.identity/use"] = "true" // Azure's webhook ignores other pods
+	}
+	if o.StoreCA != "" {
+		addStoreCA(template, o.StoreCA)
+	}
+	if o.Heartbeat != "" {
+		addHeartbeat(pod, o.Heartbeat)
+	}
+	if o.Writer != "" {
+		metav1.SetMetaDataAnnotation(&template.ObjectMeta, writerAnnotation, o.Writer)
 	}
 }
 
@@ -127,12 +141,16 @@ func addStoreCA(template *corev1.PodTemplateSpec, certificates string) {
 }
 
 // OptionsOf returns what an installed agent's pod says about the way to its store: Namespace, Name, Image, Program,
-// Folder, EnvFrom, SignKey, Writer, Port, StoreCA, Heartbeat, ServiceAccount and Node.
+// Folder, EnvFrom, SignKey, Writer, Port, StoreCA, Heartbeat, ServiceAccount, Node and ThroughAPI.
 func OptionsOf(meta metav1.ObjectMeta, pod corev1.PodSpec) Options {
 	o := Options{
 		Namespace: meta.Namespace, Name: meta.Labels[instanceLabel], Program: node.ProgramUsedBy(pod),
 		StoreCA: meta.Annotations[caAnnotation], Writer: meta.Annotations[writerAnnotation], ServiceAccount: pod.ServiceAccountName,
 	}
+	if meta.Annotations[ownAccountAnnotation] != "" {
+		o.ServiceAccount = ""
+	}
+	o.ThroughAPI = meta.Labels[nameLabel] == RecorderName
 	o.Port, _ = strconv.Atoi(Flag(pod, "--agent-port"))
 	for _, c := range pod.Containers[:min(len(pod.Containers), 1)] {
 		o.Image = c.Image

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
-
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 )
 
@@ -41,7 +39,7 @@ func fileProblems(agents []Agent) (reasons []string) {
 }
 
 // awaitFiles waits until the agent of each planned node has stored its node's files, and notes in result what is missing.
-func (in *Installer) awaitFiles(ctx context.Context, p *Plan, set *appsv1.DaemonSet, result *Result) error {
+func (in *Installer) awaitFiles(ctx context.Context, p *Plan, set podSet, result *Result) error {
 	in.Step("waiting for the node files")
 	for end := time.Now().Add(filesLimit); ; {
 		_, _ = in.writer(ctx, p, set, result) // it asks all agents; the files need no writer

@@ -47,8 +47,7 @@ func (e Etcd) Pods(ctx context.Context, client coreclient.PodsGetter) ([]corev1.
 			_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
 			system := pod.Namespace == metav1.NamespaceSystem
 			trusted := system || pod.Spec.HostNetwork && slices.Contains(e.Nodes, nodeOf(pod))
-			replaced := pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
-			return mirror || !trusted || replaced || system && namespace == metav1.NamespaceAll
+			return mirror || !trusted || isOver(pod) || system && namespace == metav1.NamespaceAll
 		}), nil
 	}
 	pods, err := list(metav1.NamespaceSystem, "")

@@ -6,7 +6,6 @@ import (
 	"path"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -67,7 +66,7 @@ func (in *Installer) storeHeartbeat(ctx context.Context, p *Plan, dryRun []strin
 
 // awaitHeartbeat waits for the writer's first call, and notes in result if the service has not accepted it. Most services
 // raise no alarm for a check that was never called.
-func (in *Installer) awaitHeartbeat(ctx context.Context, p *Plan, set *appsv1.DaemonSet, result *Result) error {
+func (in *Installer) awaitHeartbeat(ctx context.Context, p *Plan, set podSet, result *Result) error {
 	if p.Heartbeat == "" {
 		return nil
 	}

@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -79,41 +79,59 @@ func (in *Installer) Install(ctx context.Context, p *Plan) (*Result, error) {
 	return result, nil
 }
 
-// start makes the planned agents run, and returns their DaemonSet.
-func (in *Installer) start(ctx context.Context, p *Plan) (*appsv1.DaemonSet, error) {
+// start makes the planned agents run.
+func (in *Installer) start(ctx context.Context, p *Plan) (podSet, error) {
+	if p.ThroughAPI {
+		return in.startRecorder(ctx, p)
+	}
 	if p.program != nil {
 		err := in.onNodes(ctx, p.request.Options.Node, "copy the program to", func(ctx context.Context, n Node) error {
 			return p.program.Copy(ctx, n.Shell, func() { in.Step("copying this program to " + n.Name) })
 		})
 		if err != nil {
-			return nil, err
+			return podSet{}, err
 		}
 	}
 	set, err := in.applyAgents(ctx, p, nil)
 	if err != nil {
-		return nil, err
+		return set, err
 	}
 	return set, in.awaitAgents(ctx, p, set)
 }
 
 // applyAgents applies the Secrets and the DaemonSet.
-func (in *Installer) applyAgents(ctx context.Context, p *Plan, dryRun []string) (*appsv1.DaemonSet, error) {
+func (in *Installer) applyAgents(ctx context.Context, p *Plan, dryRun []string) (podSet, error) {
+	set := DaemonSet(p.request.Options)
+	if err := in.applySecrets(ctx, p, &set.Spec.Template, dryRun); err != nil {
+		return podSet{}, err
+	}
+	set.Labels[managedLabel] = managedBy
+	if p.program != nil || p.installed.copied() {
+		metav1.SetMetaDataAnnotation(&set.ObjectMeta, copiedAnnotation, "true")
+	}
+	if _, err := apply(ctx, in.Client.AppsV1().DaemonSets(p.Namespace), set, dryRun); err != nil {
+		return podSet{}, fmt.Errorf("apply the agents: %w", err)
+	}
+	return podsOfDaemonSet(set), nil
+}
+
+// applySecrets applies the planned Secrets, and gives the pod its settingsAnnotation.
+func (in *Installer) applySecrets(ctx context.Context, p *Plan, template *corev1.PodTemplateSpec, dryRun []string) error {
 	o, secrets := p.request.Options, in.Client.CoreV1().Secrets(p.Namespace)
 	if p.Secret != "" {
 		if _, err := apply(ctx, secrets, newSecret(o, p.request.Store.Credentials), dryRun); err != nil {
-			return nil, fmt.Errorf("store the credentials: %w", err)
+			return fmt.Errorf("store the credentials: %w", err)
 		}
 	}
 	if err := in.createSignKey(ctx, p, dryRun); err != nil {
-		return nil, err
+		return err
 	}
 	if err := in.storeHeartbeat(ctx, p, dryRun); err != nil {
-		return nil, err
+		return err
 	}
-	set := DaemonSet(o)
 	settings := sha256.New()
-	if err := json.NewEncoder(settings).Encode(set.Spec.Template); err != nil {
-		return nil, err
+	if err := json.NewEncoder(settings).Encode(template); err != nil {
+		return err
 	}
 	// A pod reads the first two only at its start. It would get a new URL only after a while, and report on the old one meanwhile.
 	for _, name := range []string{o.EnvFrom, o.SignKey, o.Heartbeat} {
@@ -123,20 +141,12 @@ func (in *Installer) applyAgents(ctx context.Context, p *Plan, dryRun []string) 
 		}
 		secret, err := secrets.Get(ctx, name, metav1.GetOptions{})
 		if err != nil {
-			return nil, fmt.Errorf("in namespace %s: %w", p.Namespace, err)
+			return fmt.Errorf("in namespace %s: %w", p.Namespace, err)
 		}
 		settings.Write([]byte(secret.ResourceVersion))
 	}
-	metav1.SetMetaDataAnnotation(&set.Spec.Template.ObjectMeta, settingsAnnotation, fmt.Sprintf("%.8x", settings.Sum(nil)))
-	set.Labels[managedLabel] = managedBy
-	if p.program != nil || p.installed.copied() {
-		metav1.SetMetaDataAnnotation(&set.ObjectMeta, copiedAnnotation, "true")
-	}
-	set, err := apply(ctx, in.Client.AppsV1().DaemonSets(p.Namespace), set, dryRun)
-	if err != nil {
-		return nil, fmt.Errorf("apply the agents: %w", err)
-	}
-	return set, nil
+	metav1.SetMetaDataAnnotation(&template.ObjectMeta, settingsAnnotation, fmt.Sprintf("%.8x", settings.Sum(nil)))
+	return nil
 }
 
 func (i Installed) copied() bool {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
@@ -14,6 +15,7 @@ import (
 	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 	batchclient "k8s.io/client-go/kubernetes/typed/batch/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+	rbacclient "k8s.io/client-go/kubernetes/typed/rbac/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -45,6 +47,7 @@ type Node struct {
 // Installer installs and removes agents.
 type Installer struct {
 	Client Client
+	Roles  rbacclient.RbacV1Interface // only for a recorder
 	Dial   Dial
 	Nodes  []Node
 	// Step is told what is done or waited for, again at each poll. It may be called from several goroutines.
@@ -67,6 +70,7 @@ func defragName(agent string) string { return agent + "-defrag" }
 type Installed struct {
 	Namespace, Name string
 	DaemonSet       *appsv1.DaemonSet
+	Recorder        Recorder
 	// Defrag, Secret, SignKey and Heartbeat are only set if an Installer has made them.
 	Defrag    *batchv1.CronJob
 	Secret    *corev1.Secret
@@ -78,10 +82,32 @@ type Installed struct {
 
 // Template returns the pod of the agent, or nil if none is installed.
 func (i Installed) Template() *corev1.PodTemplateSpec {
-	if i.DaemonSet == nil {
-		return nil
+	switch {
+	case i.DaemonSet != nil:
+		return &i.DaemonSet.Spec.Template
+	case i.Recorder.Deployment != nil:
+		return &i.Recorder.Deployment.Spec.Template
 	}
-	return &i.DaemonSet.Spec.Template
+	return nil
+}
+
+// Meta returns the metadata of the agent's DaemonSet or Deployment. It is empty if there is none.
+func (i Installed) Meta() metav1.ObjectMeta {
+	switch {
+	case i.DaemonSet != nil:
+		return i.DaemonSet.ObjectMeta
+	case i.Recorder.Deployment != nil:
+		return i.Recorder.Deployment.ObjectMeta
+	}
+	return metav1.ObjectMeta{}
+}
+
+// pods selects those of an agent that has a template.
+func (i Installed) pods() podSet {
+	if i.DaemonSet != nil {
+		return podsOfDaemonSet(i.DaemonSet)
+	}
+	return podsOfDeployment(i.Recorder.Deployment)
 }
 
 // Options returns the options of the installed agent, as [OptionsOf] does.
@@ -111,28 +137,11 @@ func (in *Installer) Find(ctx context.Context, namespace, name string) (i Instal
 	if i.Defrag, err = get(ctx, in.Client.BatchV1().CronJobs(namespace), defragName(name)); err != nil {
 		return i, err
 	}
-	if i.Secret, err = get(ctx, in.Client.CoreV1().Secrets(namespace), secretName(name)); err != nil {
-		return i, err
-	}
-	i.SignKey, err = get(ctx, in.Client.CoreV1().Secrets(namespace), SignSecret(name))
-	if err != nil {
-		return i, err
-	}
-	i.Heartbeat, err = get(ctx, in.Client.CoreV1().Secrets(namespace), HeartbeatSecret(name))
-	if err != nil {
-		return i, err
-	}
-	if i.Heartbeat != nil && i.Heartbeat.Labels[managedLabel] != managedBy {
-		i.Heartbeat = nil
-	}
-	if i.SignKey != nil && i.SignKey.Labels[managedLabel] != managedBy {
-		i.SignKey, i.UsersSignKey = nil, true
-	}
 	if i.Defrag != nil && i.Defrag.Labels[managedLabel] != managedBy {
 		i.Defrag = nil
 	}
-	if i.Secret != nil && i.Secret.Labels[managedLabel] != managedBy {
-		i.Secret = nil
+	if err := in.findSecrets(ctx, &i); err != nil {
+		return i, err
 	}
 	switch d := i.DaemonSet; {
 	case d != nil && d.Labels[managedLabel] == "Helm":
@@ -141,6 +150,23 @@ func (in *Installer) Find(ctx context.Context, namespace, name string) (i Instal
 		return i, fmt.Errorf("DaemonSet %s/%s exists, and is not an agent", namespace, name)
 	}
 	return i, nil
+}
+
+// findSecrets adds the Secrets that an Installer has made for an agent.
+func (in *Installer) findSecrets(ctx context.Context, i *Installed) error {
+	for name, to := range map[string]**corev1.Secret{secretName(i.Name): &i.Secret, SignSecret(i.Name): &i.SignKey, HeartbeatSecret(i.Name): &i.Heartbeat} {
+		secret, err := get(ctx, in.Client.CoreV1().Secrets(i.Namespace), name)
+		switch {
+		case err != nil:
+			return err
+		case secret == nil:
+		case secret.Labels[managedLabel] == managedBy:
+			*to = secret
+		case to == &i.SignKey:
+			i.UsersSignKey = true
+		}
+	}
+	return nil
 }
 
 // objects is the part of a typed client that is used here. T is a pointer to the object.
@@ -174,7 +200,7 @@ func apply[T metav1.Object](ctx context.Context, client objects[T], object T, dr
 			return client.Create(ctx, object, metav1.CreateOptions{DryRun: dryRun})
 		case err != nil:
 			return old, err
-		case old.GetLabels()[managedLabel] != managedBy && old.GetLabels()[nameLabel] != appName:
+		case old.GetLabels()[managedLabel] != managedBy && !slices.Contains([]string{appName, RecorderName}, old.GetLabels()[nameLabel]):
 			return old, fmt.Errorf("%s/%s exists, and was not made by this program", old.GetNamespace(), old.GetName())
 		}
 		object.SetResourceVersion(old.GetResourceVersion())

@@ -35,7 +35,9 @@ const takeover = 30 * time.Second
 // Backup is the state of one continuous backup.
 type Backup struct {
 	State State `json:"state"`
-	// Namespace and Name are those of the agents' DaemonSet.
+	// Recording means that the agent records through the API server. That is for undo, and no backup of etcd.
+	Recording bool `json:"recording,omitempty"`
+	// Namespace and Name are those of the agents' DaemonSet, or of a recorder's Deployment.
 	Namespace string `json:"namespace,omitempty"`
 	Name      string `json:"name,omitempty"`
 	Archive   string `json:"archive,omitempty"`
@@ -163,7 +165,7 @@ func (b *Backup) judgeWithoutWriter() {
 			}
 		}
 		if problem := a.Problem(); problem != "" {
-			b.Reasons = append(b.Reasons, fmt.Sprintf("the agent on %s: %s", a.Node, problem))
+			b.Reasons = append(b.Reasons, fmt.Sprintf("the agent%s: %s", onNode(a.Node), problem))
 		}
 	}
 	switch {
@@ -192,7 +194,7 @@ func spareProblems(agents []Agent) (reasons []string) {
 		case a.Silent != "":
 			reasons = append(reasons, fmt.Sprintf("the agent on %s can't be asked: %s", a.Node, a.Silent))
 		case a.Report == nil || !a.Report.Ready && !a.Report.Writes:
-			reasons = append(reasons, fmt.Sprintf("the agent on %s can't take over: %s", a.Node, a.Problem()))
+			reasons = append(reasons, fmt.Sprintf("the agent%s can't take over: %s", onNode(a.Node), a.Problem()))
 		}
 	}
 	return reasons

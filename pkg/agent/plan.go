@@ -47,6 +47,9 @@ type Plan struct {
 	Updates   bool     `json:"updates"`            // the DaemonSet exists
 	Replaces  bool     `json:"replaces,omitempty"` // always false; part of the JSON that scripts read
 	Nodes     []string `json:"nodes"`
+	// ThroughAPI means that the agent is a recorder. Kubernetes chooses its node.
+	ThroughAPI       bool `json:"throughAPI,omitempty"`
+	CreatesNamespace bool `json:"createsNamespace,omitempty"`
 	// LeftOut are the nodes whose agent can't work now, because they or their members are not ready.
 	LeftOut []string `json:"leftOut,omitempty"`
 	Image   string   `json:"image"`
@@ -85,7 +88,7 @@ var (
 // Plan plans an installation, and lets the API server check it. It changes nothing.
 func (in *Installer) Plan(ctx context.Context, r Request, installed Installed) (*Plan, error) {
 	p := newPlan(r, installed, in.Nodes)
-	if len(p.Nodes) == 0 {
+	if len(p.Nodes) == 0 && !p.ThroughAPI {
 		return nil, ErrNoNode
 	}
 	if was := installed.Options(); p.FolderNode != "" && was.Folder == r.Options.Folder && was.Node != "" && was.Node != p.FolderNode {
@@ -101,7 +104,13 @@ func (in *Installer) Plan(ctx context.Context, r Request, installed Installed) (
 		}
 	}
 	p.Changes = Compare(installed, p.request)
-	_, err := in.applyAgents(ctx, p, []string{metav1.DryRunAll})
+	var err error
+	dryRun := []string{metav1.DryRunAll}
+	if !p.ThroughAPI {
+		_, err = in.applyAgents(ctx, p, dryRun)
+	} else if p.CreatesNamespace, err = LacksNamespace(ctx, in.Client.CoreV1(), p.Namespace); err == nil {
+		_, err = in.applyRecorder(ctx, p, dryRun)
+	}
 	return p, err
 }
 
@@ -120,7 +129,7 @@ func (p *Plan) Changed(name Setting) bool {
 
 // sameCluster returns store.ErrOtherCluster if the archive has backups, and all are of another cluster.
 func sameCluster(ctx context.Context, r Request) (other error) {
-	uid := Flag(DaemonSet(r.Options).Spec.Template.Spec, "--cluster-uid")
+	uid := Flag(r.Options.Template().Spec, "--cluster-uid")
 	if r.Archive == nil || uid == "" {
 		return nil
 	}
@@ -139,10 +148,10 @@ func sameCluster(ctx context.Context, r Request) (other error) {
 
 // WaitingChanges warns of installed agents that have changes which the store has not taken yet, or can't be asked.
 func (in *Installer) WaitingChanges(ctx context.Context, installed Installed) (warnings []warning.Warning) {
-	if installed.DaemonSet == nil {
+	if installed.Template() == nil {
 		return nil
 	}
-	pods, err := in.podsOf(ctx, installed.DaemonSet)
+	pods, err := in.podsOf(ctx, installed.pods())
 	if err != nil {
 		return []warning.Warning{warning.Advisory(warning.Cost,
 			"it is not known whether the agents have changes that wait for the store, which may be lost when they end: %s",
@@ -168,7 +177,7 @@ func newPlan(r Request, installed Installed, nodes []Node) *Plan {
 	r.Options.ClusterDNS = r.Store.InCluster
 	p := &Plan{
 		Namespace: r.Options.Namespace, Name: r.Options.Name, Image: r.Options.Image, Defrag: r.DefragSchedule, Heartbeat: r.Options.Heartbeat,
-		Updates: installed.DaemonSet != nil, RemovesDefrag: installed.Defrag != nil && r.DefragSchedule == "",
+		ThroughAPI: r.Options.ThroughAPI, Updates: installed.Template() != nil, RemovesDefrag: installed.Defrag != nil && r.DefragSchedule == "",
 		NodeFiles: r.Options.NodeFiles, Writer: r.Options.Writer, Warnings: slices.Concat(r.Store.Warnings, r.Store.Lasting),
 		request: r, installed: installed,
 	}

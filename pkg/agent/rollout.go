@@ -85,14 +85,29 @@ func hasEnded(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.State.Terminated != nil })
 }
 
-func isCurrent(pod corev1.Pod, set *appsv1.DaemonSet) bool {
-	return pod.Annotations[settingsAnnotation] == set.Spec.Template.Annotations[settingsAnnotation]
+// podSet selects the pods of a DaemonSet or a Deployment.
+type podSet struct {
+	namespace string
+	selector  *metav1.LabelSelector
+	settings  string // the settingsAnnotation of its template
 }
 
-func (in *Installer) podsOf(ctx context.Context, set *appsv1.DaemonSet) ([]corev1.Pod, error) {
+func podsOfDaemonSet(set *appsv1.DaemonSet) podSet {
+	return podSet{set.Namespace, set.Spec.Selector, set.Spec.Template.Annotations[settingsAnnotation]}
+}
+
+func podsOfDeployment(d *appsv1.Deployment) podSet {
+	return podSet{d.Namespace, d.Spec.Selector, d.Spec.Template.Annotations[settingsAnnotation]}
+}
+
+func (set podSet) isCurrent(pod corev1.Pod) bool {
+	return pod.Annotations[settingsAnnotation] == set.settings
+}
+
+func (in *Installer) podsOf(ctx context.Context, set podSet) ([]corev1.Pod, error) {
 	ctx, cancel := context.WithTimeout(ctx, apiLimit)
 	defer cancel()
-	list, err := in.Client.CoreV1().Pods(set.Namespace).List(ctx, metav1.ListOptions{LabelSelector: metav1.FormatLabelSelector(set.Spec.Selector)})
+	list, err := in.Client.CoreV1().Pods(set.namespace).List(ctx, metav1.ListOptions{LabelSelector: metav1.FormatLabelSelector(set.selector)})
 	if err != nil {
 		return nil, fmt.Errorf("list the agents' pods: %w", err)
 	}
@@ -100,7 +115,7 @@ func (in *Installer) podsOf(ctx context.Context, set *appsv1.DaemonSet) ([]corev
 }
 
 // states returns the state of each planned node.
-func (in *Installer) states(ctx context.Context, p *Plan, set *appsv1.DaemonSet) ([]nodeState, error) {
+func (in *Installer) states(ctx context.Context, p *Plan, set podSet) ([]nodeState, error) {
 	pods, err := in.podsOf(ctx, set)
 	if err != nil {
 		return nil, err
@@ -111,7 +126,7 @@ func (in *Installer) states(ctx context.Context, p *Plan, set *appsv1.DaemonSet)
 	for i, node := range p.Nodes {
 		states[i] = stateOf(node, nil, false, Agent{})
 		if j := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return nodeOf(pod) == node }); j >= 0 {
-			states[i] = stateOf(node, &pods[j], isCurrent(pods[j], set), agents[j])
+			states[i] = stateOf(node, &pods[j], set.isCurrent(pods[j]), agents[j])
 		}
 	}
 	return states, nil
@@ -146,15 +161,15 @@ func (r *rollout) see(states []nodeState, now time.Time) (next nodeState, waits 
 	switch {
 	case !waits:
 	case next.stage == notPulled:
-		err = fmt.Errorf("%w on %s: %s", errNotPulled, next.node, next.why)
+		err = fmt.Errorf("%w%s: %s", errNotPulled, onNode(next.node), next.why)
 	case next.stage == failing && now.Sub(r.failing[next.node]) > failLimit, now.Sub(r.moved) > startLimit:
-		err = fmt.Errorf("%w on %s: %s", ErrNotStarted, next.node, next.why)
+		err = fmt.Errorf("%w%s: %s", ErrNotStarted, onNode(next.node), next.why)
 	}
 	return next, waits, err
 }
 
 // awaitAgents waits until each planned node has an agent with the new settings, and it is ready.
-func (in *Installer) awaitAgents(ctx context.Context, p *Plan, set *appsv1.DaemonSet) error {
+func (in *Installer) awaitAgents(ctx context.Context, p *Plan, set podSet) error {
 	in.Step("starting the agents on " + strings.Join(p.Nodes, ", "))
 	r := rollout{moved: time.Now(), failing: map[string]time.Time{}}
 	checkFolder := p.request.Options.Folder != "" && p.request.Options.Node != "" && p.FolderNode == ""

@@ -81,7 +81,7 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 	if err != nil {
 		s.Warnings = append(s.Warnings, ServiceUnknown(err))
 	}
-	s.Warnings = slices.Concat(s.Warnings, hostWarnings(host, s.InCluster), loginWarnings(location.Scheme(), login.Env, time.Now()))
+	s.Warnings = slices.Concat(s.Warnings, hostWarnings(host, s.InCluster, r.Options.ThroughAPI), loginWarnings(location.Scheme(), login.Env, time.Now()))
 	trust := newTrust([]byte(r.Options.StoreCA), caFiles(location, login)...)
 	bucket, err := store.OpenBucketWith(ctx, location.Text(), false, store.Access{CA: trust.All(), Env: login.Env})
 	if err != nil && r.Options.ServiceAccount == "" && (!r.Untried || !errors.Is(err, store.ErrNoKeys)) { // the nodes may have a login
@@ -197,11 +197,13 @@ func newSecret(o Options, env map[string]string) *corev1.Secret {
 // InClusterWarning is for a store that is a Service.
 const InClusterWarning = "the store runs in this cluster, so it may be down or lost just when you need the backup"
 
-func hostWarnings(host string, inCluster bool) []warning.Warning {
-	switch ip := net.ParseIP(host); {
+func hostWarnings(host string, inCluster, records bool) []warning.Warning {
+	switch local := host == "localhost" || net.ParseIP(host).IsLoopback(); {
 	case inCluster:
 		return []warning.Warning{warning.Advisory(warning.Cost, InClusterWarning)}
-	case host == "localhost" || ip != nil && ip.IsLoopback():
+	case local && records:
+		return []warning.Warning{warning.Advisory(warning.Cost, "for the agent, %s is its own pod, and not this machine", host)}
+	case local:
 		return []warning.Warning{warning.Advisory(warning.Cost, "for each agent, %s is its own node, and not this machine", host)}
 	}
 	return nil

@@ -24,6 +24,8 @@ type Removal struct {
 	// Objects are written like "daemonset/NAME".
 	Objects   []string `json:"objects"`
 	Namespace string   `json:"namespace"`
+	// Roles are those objects of a recorder that have no namespace.
+	Roles []string `json:"roles,omitempty"`
 	// Program is the folder on the nodes from which the copies of the program are deleted, through privileged pods.
 	Program string `json:"program,omitempty"`
 	// LeftOut are the nodes that are not ready, so their copies stay, and their agents may still run.
@@ -39,6 +41,18 @@ func (in *Installer) PlanRemoval(i Installed) Removal {
 	r := Removal{Namespace: i.Namespace}
 	if i.DaemonSet != nil {
 		r.Objects = append(r.Objects, "daemonset/"+i.DaemonSet.Name)
+	}
+	if i.Recorder.Deployment != nil {
+		r.Objects = append(r.Objects, "deployment/"+i.Name)
+	}
+	if i.Recorder.Account != nil {
+		r.Objects = append(r.Objects, "serviceaccount/"+i.Name)
+	}
+	if i.Recorder.Role != nil {
+		r.Roles = append(r.Roles, "clusterrole/"+i.Name)
+	}
+	if i.Recorder.Binding != nil {
+		r.Roles = append(r.Roles, "clusterrolebinding/"+i.Name)
 	}
 	if i.Defrag != nil {
 		r.Objects = append(r.Objects, "cronjob/"+i.Defrag.Name)
@@ -69,6 +83,9 @@ func (in *Installer) PlanRemoval(i Installed) Removal {
 // Uninstall removes an agent and all that Install has made for it, and waits until its pods have ended. It doesn't
 // touch the archive. It can be interrupted, and run again. It returns what is left on the nodes, in sentences.
 func (in *Installer) Uninstall(ctx context.Context, i Installed) (left []string, err error) {
+	if i.Recorder != (Recorder{}) {
+		return nil, in.uninstallRecorder(ctx, i)
+	}
 	if i.DaemonSet != nil { // it stays until the end, because only it says that there are copies of the program
 		const nowhere = `{"spec": {"template": {"spec": {"nodeSelector": {"kubectl-etcd.dev/uninstalled": "true"}}}}}`
 		bounded, cancel := context.WithTimeout(ctx, apiLimit)
@@ -80,7 +97,7 @@ func (in *Installer) Uninstall(ctx context.Context, i Installed) (left []string,
 	if err := in.delete(ctx, Installed{Namespace: i.Namespace, Name: i.Name, Defrag: i.Defrag}); err != nil {
 		return nil, err
 	}
-	if err := in.awaitEnd(ctx, i); err != nil {
+	if err := in.awaitEnd(ctx, i.Namespace, Selector+","+instanceLabel+"="+i.Name, in.onReadyNode); err != nil {
 		return nil, err
 	}
 	for _, node := range in.PlanRemoval(i).LeftOut {
@@ -96,14 +113,14 @@ func (in *Installer) Uninstall(ctx context.Context, i Installed) (left []string,
 	return left, in.delete(ctx, i)
 }
 
-// awaitEnd waits until an agent has no pod on a node that is ready.
-func (in *Installer) awaitEnd(ctx context.Context, i Installed) error {
+// awaitEnd waits until none of the selected pods counts.
+func (in *Installer) awaitEnd(ctx context.Context, namespace, selector string, counts func(corev1.Pod) bool) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, stopLimit, fmt.Errorf("the agents are told to stop, but are not known to have ended after %s", stopLimit))
 	defer cancel()
 	in.Step("waiting for the agents to upload their last changes")
 	for {
-		pods, err := in.Client.CoreV1().Pods(i.Namespace).List(ctx, metav1.ListOptions{LabelSelector: Selector + "," + instanceLabel + "=" + i.Name})
-		if err == nil && !slices.ContainsFunc(pods.Items, in.onReadyNode) {
+		pods, err := in.Client.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: selector})
+		if err == nil && !slices.ContainsFunc(pods.Items, counts) {
 			return nil
 		}
 		if deadline.Sleep(ctx, pollEvery) != nil {
@@ -134,5 +151,11 @@ func (in *Installer) delete(ctx context.Context, i Installed) (err error) {
 	remove(i.Secret != nil, "Secret", secretName(i.Name), in.Client.CoreV1().Secrets(i.Namespace).Delete)
 	remove(i.SignKey != nil, "Secret", SignSecret(i.Name), in.Client.CoreV1().Secrets(i.Namespace).Delete)
 	remove(i.Heartbeat != nil, "Secret", HeartbeatSecret(i.Name), in.Client.CoreV1().Secrets(i.Namespace).Delete)
+	if r := i.Recorder; r != (Recorder{}) {
+		remove(r.Deployment != nil, "Deployment", i.Name, in.Client.AppsV1().Deployments(i.Namespace).Delete)
+		remove(r.Account != nil, "ServiceAccount", i.Name, in.Client.CoreV1().ServiceAccounts(i.Namespace).Delete)
+		remove(r.Role != nil, "ClusterRole", i.Name, in.Roles.ClusterRoles().Delete)
+		remove(r.Binding != nil, "ClusterRoleBinding", i.Name, in.Roles.ClusterRoleBindings().Delete)
+	}
 	return err
 }

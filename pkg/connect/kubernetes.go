@@ -18,6 +18,7 @@ import (
 	authorizationclient "k8s.io/client-go/kubernetes/typed/authorization/v1"
 	batchclient "k8s.io/client-go/kubernetes/typed/batch/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+	rbacclient "k8s.io/client-go/kubernetes/typed/rbac/v1"
 	"k8s.io/client-go/rest"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
@@ -35,6 +36,7 @@ type Kubernetes struct {
 	Host   string // the API server's URL
 	Client Client
 	Apps   appsclient.AppsV1Interface // for the agents' DaemonSets
+	Roles  rbacclient.RbacV1Interface // for a recorder's role
 
 	dialer dialer
 }
@@ -52,6 +54,7 @@ type client struct {
 	batch         *batchclient.BatchV1Client
 	authorization *authorizationclient.AuthorizationV1Client
 	apps          *appsclient.AppsV1Client
+	roles         *rbacclient.RbacV1Client
 }
 
 // newClient returns a client whose groups share their connections.
@@ -77,7 +80,8 @@ func newClient(config *rest.Config) (*client, error) {
 	if c.apps, err = appsclient.NewForConfigAndClient(config, shared); err != nil {
 		return nil, err
 	}
-	return c, nil
+	c.roles, err = rbacclient.NewForConfigAndClient(config, shared)
+	return c, err
 }
 
 func (c *client) CoreV1() coreclient.CoreV1Interface { return c.core }
@@ -91,6 +95,19 @@ func (c *client) AuthorizationV1() authorizationclient.AuthorizationV1Interface 
 // Find looks for etcd clusters in Kubernetes without connecting to them.
 func Find(ctx context.Context, options Options) (*Kubernetes, error) {
 	return newOpener(options).search(ctx)
+}
+
+// WithoutEtcd returns the way to a Kubernetes cluster, without a search for its etcd. It sends no request.
+func WithoutEtcd(options Options) (*Kubernetes, error) {
+	config := rest.CopyConfig(options.Kubernetes)
+	client, err := newClient(config)
+	if err != nil {
+		return nil, fmt.Errorf("make Kubernetes client: %w", err)
+	}
+	k, o := &Kubernetes{Host: config.Host, Client: client, Apps: client.apps, Roles: client.roles}, newOpener(options)
+	config.Timeout = 0 // a tunnel must not end after the timeout for requests
+	k.dialer, err = o.newDialer(config, tunnel.Options{Logger: o.Logger})
+	return k, err
 }
 
 // One returns the only cluster, or a [SeveralError].
@@ -159,7 +176,7 @@ func (o *opener) search(ctx context.Context) (*Kubernetes, error) {
 	if err != nil {
 		return nil, apiError(ctx, config.Host, err)
 	}
-	k := &Kubernetes{Found: *found, Host: config.Host, Client: client, Apps: client.apps}
+	k := &Kubernetes{Found: *found, Host: config.Host, Client: client, Apps: client.apps, Roles: client.roles}
 	if k.Clusters, err = choose(found.Clusters, o.Name); err != nil {
 		return nil, err
 	}

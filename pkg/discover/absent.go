@@ -54,7 +54,7 @@ func notFound(ctx context.Context, client Client, options Options, listings []li
 		Reason: "this cluster shows neither etcd nor API servers: its control plane is hosted elsewhere",
 		Instead: command.Textf("use the kubeconfig of the cluster that hosts this control plane: %s",
 			command.New(command.Nothing, "status", "--all-etcd", "--kubeconfig", "FILE")),
-		Unsure: nodesErr != nil,
+		Hidden: nodesErr == nil, Unsure: nodesErr != nil,
 	}
 }
 
@@ -78,6 +78,7 @@ func byEtcdServers(servers []APIServer) *NotFoundError {
 				return &NotFoundError{
 					Reason:  "the API servers store through a local socket (" + url + "): kine on an SQL database, not etcd",
 					Instead: command.Textf("back up that database with its own tools, such as pg_dump or mysqldump"),
+					Hidden:  true,
 				}
 			}
 			if slices.ContainsFunc(parseAddresses(url), address.isLocal) {
@@ -139,6 +140,7 @@ func byNodes(nodes []corev1.Node) *NotFoundError {
 	for _, s := range slices.Concat(hostedMarkers(), outsideMarkers(), managedMarkers()) {
 		for i := range nodes {
 			if s.isOn(&nodes[i]) {
+				s.Hidden = true
 				return &s.NotFoundError
 			}
 		}
@@ -196,6 +198,7 @@ func onTalos(servers []APIServer, nodes []corev1.Node) *NotFoundError {
 			"or get these three files from /system/secrets/kubernetes/kube-apiserver with talosctl read, and run: %s", direct),
 		Restore: distro.System{ID: distro.Talos}.Owner().Restore,
 		Distro:  string(distro.Talos),
+		Hidden:  true,
 	}
 }
 
@@ -219,11 +222,13 @@ func k3sWithoutEtcd(nodes []corev1.Node) *NotFoundError {
 			Reason: "this k3s stores its data at its --datastore-endpoint, whose address it hides",
 			Instead: command.Textf("back up an SQL database with its own tools; if it is an etcd, name it and its --datastore-cafile, -certfile and -keyfile: %s",
 				directly("URL", clientFiles{"FILE", "FILE", "FILE"})),
+			Hidden: true,
 		}
 	}
 	return &NotFoundError{
 		Reason:  "this k3s stores its data in SQLite, not in etcd",
 		Instead: command.Textf("to back it up, copy server/db and server/token from its data directory (/var/lib/rancher/k3s); to move to etcd, add cluster-init: true to /etc/rancher/k3s/config.yaml and restart k3s"),
+		Hidden:  true,
 	}
 }
 

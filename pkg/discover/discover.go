@@ -141,6 +141,8 @@ type NotFoundError struct {
 	Distro  string       // "talos" or "k0s" if Kubernetes shows that it is one of them; else empty
 	// Provider is the cloud that manages the control plane and hides its etcd, such as "EKS"; else empty.
 	Provider string
+	// Hidden means that the cluster is known to keep its database out of a kubeconfig's reach, or to have another one than etcd.
+	Hidden bool
 	// Unsure means that a later search may find etcd.
 	Unsure bool
 }

@@ -1,5 +1,5 @@
 // Package top finds out what fills an etcd: [Live] or [Snapshot] a running member, [File] a database, and [Growth] a
-// period of an archive.
+// period of an archive. Where etcd is hidden, [Estimate] takes the API server's figures.
 //
 // All give the versions of keys to a counter (counter.go), which decides what is live data and what is history. It
 // adds that up in rows (rows.go), and findings.go names the cause. A version counts with the bytes of its key and value.
@@ -43,6 +43,8 @@ type Report struct {
 	Rows     []Row     `json:"rows"`
 	Rest     Count     `json:"rest"` // of the rows beyond the limit
 	Total    Count     `json:"total"`
+	// Estimated means that etcd is hidden, and the figures are the API server's. A size of 0 is then one that is not known.
+	Estimated bool `json:"estimated,omitempty"`
 }
 
 // HasRoom reports whether less than half of the quota is used, so that no remedy is worth its cost. Without a known quota,

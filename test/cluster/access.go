@@ -148,7 +148,11 @@ func (c *Cluster) launchBalancer(ctx context.Context, program string) error {
 	}
 	defer log.Close() //nolint:errcheck // nothing is written here: the balancer has its own copy
 
-	args := []string{"--fork", "nsenter", "--net=" + c.lab(), program, endpoint}
+	addresses := endpoint
+	if c.state.Hidden {
+		addresses += "," + serviceIP + ":443"
+	}
+	args := []string{"--fork", "nsenter", "--net=" + c.lab(), program, addresses}
 	for _, n := range c.nodes {
 		args = append(args, net.JoinHostPort(n.IP, "6443"))
 	}

@@ -57,6 +57,8 @@ type Options struct {
 	Encrypted bool
 	// Events stores Kubernetes' Events in a second etcd, with a member on every node.
 	Events bool
+	// Hidden shows only the workers, as a managed cluster does. It needs one.
+	Hidden bool
 	// DefaultTimings gives kubelets and static pods the timings of a stock kubeadm cluster, in place of the short ones
 	// that save tests time.
 	DefaultTimings bool
@@ -119,6 +121,9 @@ func (o Options) checked(ctx context.Context) (Options, error) {
 	}
 	if o.Workers < 0 || o.Workers > 9 {
 		return o, fmt.Errorf("%d workers are not 0 to 9", o.Workers)
+	}
+	if o.Hidden && o.Workers == 0 {
+		return o, errors.New("a hidden control plane needs a worker")
 	}
 	return o, require(ctx, o.Log, o.Kind)
 }
@@ -338,6 +343,11 @@ func (c *Cluster) build(ctx context.Context, original string, o Options) error {
 			return err
 		}
 		say("worker%d runs a pod", i)
+	}
+	if o.Hidden {
+		if err := c.hideControlPlane(ctx); err != nil {
+			return err
+		}
 	}
 	c.state.Complete = true
 	return writeState(c.dir, c.state)

@@ -33,6 +33,7 @@ type state struct {
 	Roles map[string]role `json:"roles,omitempty"`
 	// Encrypted means that the API servers encrypt Secrets.
 	Encrypted bool `json:"encrypted,omitempty"`
+	Hidden    bool `json:"hidden,omitempty"`
 	// Events means that every node has a second etcd for events.
 	Events bool `json:"events,omitempty"`
 	// Slot is unique among the clusters of the cache. It determines the port on loopback.

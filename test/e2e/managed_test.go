@@ -35,6 +35,9 @@ spec:
 `)
 
 	got := runWith(t, []string{"KUBECONFIG=" + api.kubeconfig}, "status")
+	got.wantExit(t, 0)
+	got.wantStdout(t, "EKS hides its etcd", "--through-api")
+	got = runWith(t, []string{"KUBECONFIG=" + api.kubeconfig}, "health")
 	got.wantExit(t, 4)
 	got.wantStderr(t, "error: no etcd found", "EKS", "hint:", "kubectl etcd undelete")
 }

@@ -95,6 +95,7 @@ func journeySteps() []step {
 		in(all, "rebuild-more", "rebuilds after kubeadm reset: with a rotated key, refused, and killed at each step", ownCluster(journeys("RebuildAfterReset"))),
 		in(all, "interrupted", "a recovery with a fault after each step, and recoveries that give up", journeys(interrupted)),
 		in(all, "agent-more", "changes of the agent, its chart, and repairs of its cluster", journeys(agentMore)),
+		in(all, "recorder", "a day of recording where etcd is hidden, and an undo after it", ownCluster(journeys("Recorder"))),
 		in(all, "undelete-more", "what is hard to bring back", journeys(undeleteMore), alone(journeys(manyCases))),
 		in(all, "examples", "every command in the help and the manual", alone(journeys(examples))),
 		in(all, "emergencies", "every row of the README's first table, with no certificate", ownCluster(journeys("Emergencies"))),

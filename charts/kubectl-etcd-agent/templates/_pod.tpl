@@ -83,3 +83,34 @@ args:
 - {name: key, hostPath: {{ include "agent.hostPath" .Values.etcd.key }}}
 - {name: scratch, emptyDir: {}}
 {{- end }}
+
+{{/* agent.archiveArgs prints the arguments that any agent has, as a JSON list of strings. */}}
+{{- define "agent.archiveArgs" -}}
+{{- $v := .Values }}
+{{- $metrics := or $v.metrics.enabled $v.podMonitor.enabled }}
+{{- $args := list "--archive" $v.archive "--archive-name" (include "agent.archiveName" .) }}
+{{- with include "agent.clusterUID" . }}{{ $args = concat $args (list "--cluster-uid" .) }}{{ end }}
+{{- $args = concat $args (list "--every" $v.every "--flush" $v.flush "--spool-max" $v.spoolMax "--rate" $v.rate) }}
+{{- range $v.recipients }}{{ $args = concat $args (list "--recipient" (trim .)) }}{{ end }}
+{{- if $v.noEncryption }}{{ $args = append $args "--no-encryption" }}{{ end }}
+{{- if $metrics }}{{ $args = concat $args (list "--metrics" (printf ":%d" (int $v.metrics.port))) }}{{ end }}
+{{- $keep := include "agent.keep" . | fromYaml }}
+{{- range $rule := list "last" "hourly" "daily" "weekly" "monthly" "within" }}
+  {{- with get $keep $rule }}{{ $args = concat $args (list (print "--keep-" $rule) .) }}{{ end }}
+{{- end }}
+{{- with $keep.maxSize }}{{ $args = concat $args (list "--max-size" .) }}{{ end }}
+{{- if $keep.all }}{{ $args = append $args "--keep-all" }}{{ end }}
+{{- $dropped := $v.droppedRules | default list }}
+{{- range $rule := list "last" "within" "hourly" "daily" "weekly" "monthly" "all" }}
+  {{- if and (not (kindIs "invalid" (index $keep $rule))) (not (index $keep $rule)) }}{{ $dropped = append $dropped (print "keep-" $rule) }}{{ end }}
+{{- end }}
+{{- with $dropped }}{{ $args = concat $args (list "--drop-rule" (uniq . | join ",")) }}{{ end }}
+{{- range $v.droppedRecipients }}
+  {{- $key := trim . }}
+  {{- $args = concat $args (list "--drop-recipient" (hasPrefix "age1" $key | ternary (trunc 20 $key) $key)) }}
+{{- end }}
+{{- if $v.admitKeys }}{{ $args = concat $args (list "--overrule" "archive-keys") }}{{ end }}
+{{- $texts := list }}
+{{- range $args }}{{ $texts = append $texts (include "agent.text" .) }}{{ end }}
+{{- toJson $texts }}
+{{- end }}

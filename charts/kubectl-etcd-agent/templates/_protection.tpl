@@ -21,7 +21,12 @@ Without a cluster it checks nothing. */}}
 {{- $v := .root.Values }}
 {{- $next := toStrings .args }}
 {{- $keep := include "agent.keep" .root | fromYaml }}
-{{- $installed := lookup "apps/v1" "DaemonSet" .root.Release.Namespace .root.Release.Name }}
+{{- $kinds := empty $v.throughAPI | ternary (list "DaemonSet" "Deployment") (list "Deployment" "DaemonSet") }}
+{{- $installed := lookup "apps/v1" (first $kinds) .root.Release.Namespace .root.Release.Name }}
+{{- $other := lookup "apps/v1" (last $kinds) .root.Release.Namespace .root.Release.Name | dig "metadata" "labels" "app.kubernetes.io/name" "" }}
+{{- if eq $other (empty $v.throughAPI | ternary "kubectl-etcd-recorder" "kubectl-etcd-agent") }}
+  {{- fail "throughAPI differs from the installed release, whose agents would end: set it as before, or install a release with another name" }}
+{{- end }}
 {{- range dig "spec" "template" "spec" "containers" list $installed }}
   {{- $args := .args | default list }}
   {{- $sameArchive := and (has $v.archive $args) (has (include "agent.archiveName" $.root) $args) }}
@@ -57,9 +62,9 @@ Without a cluster it checks nothing. */}}
 {{/* agent.signKeyCommand is the command line that creates the signing key of this release. */}}
 {{- define "agent.signKeyCommand" -}}
 kubectl etcd agent sign-key '{{ replace "'" `'\''` .Values.archive }}' --archive-name {{ include "agent.archiveName" . }}
-{{- if ne .Values.etcd.name "main" }} --etcd {{ .Values.etcd.name }}{{ end }}
-{{- if ne .Release.Name "kubectl-etcd-agent" }} --agent-name {{ .Release.Name }}{{ end }}
-{{- if ne .Release.Namespace "kube-system" }} --agent-namespace {{ .Release.Namespace }}{{ end }}
+{{- if .Values.throughAPI }} --through-api{{ else if ne .Values.etcd.name "main" }} --etcd {{ .Values.etcd.name }}{{ end }}
+{{- if ne .Release.Name (empty .Values.throughAPI | ternary "kubectl-etcd-agent" "kubectl-etcd-recorder") }} --agent-name {{ .Release.Name }}{{ end }}
+{{- if ne .Release.Namespace (empty .Values.throughAPI | ternary "kube-system" "kubectl-etcd") }} --agent-namespace {{ .Release.Namespace }}{{ end }}
 {{- if .Values.noEncryption }} --random{{ else if .Values.existingSecret }} --env-from {{ .Values.existingSecret }}{{ end }}
 {{- end }}
 

@@ -36,7 +36,7 @@
 
 {{/* agent.archiveLabel is the value of the label "archive" on this release's metrics. */}}
 {{- define "agent.archiveLabel" -}}
-{{ include "agent.archiveName" . }}/{{ .Values.etcd.name }}
+{{ include "agent.archiveName" . }}/{{ if .Values.throughAPI }}through-api{{ else }}{{ .Values.etcd.name }}{{ end }}
 {{- end }}
 
 {{- define "agent.serviceAccount" -}}
@@ -77,7 +77,7 @@ if the cluster is seen to have no such agents yet. Without a cluster, lookup ret
   {{- $files.enabled }}
 {{- else if or $files.recipients $files.folders }}
   {{- true }}
-{{- else if .Values.noEncryption }}
+{{- else if or .Values.noEncryption .Values.throughAPI }}
 {{- else }}
   {{- $installed := lookup "apps/v1" "DaemonSet" .Release.Namespace .Release.Name }}
   {{- range dig "spec" "template" "spec" "containers" list $installed }}
@@ -99,9 +99,11 @@ if the cluster is seen to have no such agents yet. Without a cluster, lookup ret
 {{- end }}
 
 {{- define "agent.labels" -}}
-app.kubernetes.io/name: kubectl-etcd-agent
+app.kubernetes.io/name: kubectl-etcd-{{ if .Values.throughAPI }}recorder{{ else }}agent{{ end }}
 app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{- if not .Values.throughAPI }}
 app.kubernetes.io/component: backup
+{{- end }}
 {{- end }}
 
 {{/* agent.check fails for the mistakes that values.schema.json can't explain. It never prints a key. */}}
@@ -116,6 +118,10 @@ app.kubernetes.io/component: backup
   {{- fail "archive contains a password: put the credentials into a Secret, and name it in existingSecret" }}
 {{- else if eq (clean $v.archive) "/" }}
   {{- fail "archive is the nodes' root folder: use a folder below it, such as /mnt/backups" }}
+{{- else if and $v.leaveOut (not $v.throughAPI) }}
+  {{- fail "leaveOut works only with throughAPI=true: a backup of etcd has everything" }}
+{{- else if and $folder $v.throughAPI }}
+  {{- fail "archive is a folder, and with throughAPI the agent mounts none of a node: use a bucket" }}
 {{- else if and $folder (not $v.node) (not $v.sharedFolder) }}
   {{- fail "archive is a folder, and each node would have its own: set sharedFolder=true if all control plane nodes mount the same storage there, or else node=NAME" }}
 {{- else if and $v.node (dig "nodeAffinity" "requiredDuringSchedulingIgnoredDuringExecution" "" ($v.affinity | default dict)) }}
@@ -195,5 +201,23 @@ app.kubernetes.io/component: backup
   {{- fail "prometheusRule and dashboard need metrics: set podMonitor.enabled=true, or metrics.enabled=true if Prometheus finds the agents in another way" }}
 {{- else if and $metrics (eq (int $v.metrics.port) (int $v.agentPort)) }}
   {{- fail "metrics.port and agentPort are the same: change one of them" }}
+{{- end }}
+{{- end }}
+
+{{/* agent.checkRecorder fails for the values that ask for something that throughAPI can't give. */}}
+{{- define "agent.checkRecorder" -}}
+{{- $v := .Values }}
+{{- if $v.noEncryption }}
+  {{- fail "a recording is always encrypted, because the API server shows Secrets as plain text: use recipients instead of noEncryption" }}
+{{- end }}
+{{- $files := eq (include "agent.nodeFiles" .) "true" }}
+{{- range $name, $set := dict "node" $v.node "nodeFiles" $files "defrag" $v.defrag.enabled "prometheusRule" $v.prometheusRule.enabled "dashboard" $v.dashboard.enabled }}
+  {{- if $set }}{{ fail (printf "%s is only for a backup of etcd: leave it out with throughAPI" $name) }}{{ end }}
+{{- end }}
+{{- $installed := lookup "apps/v1" "Deployment" .Release.Namespace .Release.Name }}
+{{- range dig "spec" "template" "spec" "containers" list $installed }}
+  {{- if and (has "--leave-out" .args) (kindIs "invalid" $v.leaveOut) }}
+    {{- fail "leaveOut is missing, and the installed agent has it: set it again, or set it to [] to record all types" }}
+  {{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not .Values.throughAPI }}
 {{- include "agent.check" . }}
 {{- $v := .Values }}
 {{- $folder := hasPrefix "/" $v.archive }}
@@ -15,29 +16,9 @@
 {{- with $v.trustedWriter }}{{ $_ := set $annotations "kubectl-etcd.dev/writer" (regexFind "ssh-ed25519 [^ ]+" (trim .)) }}{{ end }}
 
 {{- $args := concat (list "agent" "run" "--agent-port" $v.agentPort "--scratch-dir" "/scratch") (include "agent.certFlags" . | splitList " ") }}
-{{- $args = concat $args (list "--endpoints" $v.etcd.endpoint "--archive" $v.archive "--archive-name" (include "agent.archiveName" .)) }}
-{{- $args = concat $args (list "--archive-etcd" $v.etcd.name) }}
-{{- with include "agent.clusterUID" . }}{{ $args = concat $args (list "--cluster-uid" .) }}{{ end }}
-{{- $args = concat $args (list "--every" $v.every "--flush" $v.flush "--prove-every" (eq (include "agent.seconds" $v.proveEvery) "0" | ternary "0s" $v.proveEvery) "--spool-max" $v.spoolMax "--rate" $v.rate) }}
-{{- range $v.recipients }}{{ $args = concat $args (list "--recipient" (trim .)) }}{{ end }}
-{{- if $v.noEncryption }}{{ $args = append $args "--no-encryption" }}{{ end }}
-{{- if $metrics }}{{ $args = concat $args (list "--metrics" (printf ":%d" (int $v.metrics.port))) }}{{ end }}
-{{- $keep := include "agent.keep" . | fromYaml }}
-{{- range $rule := list "last" "hourly" "daily" "weekly" "monthly" "within" }}
-  {{- with get $keep $rule }}{{ $args = concat $args (list (print "--keep-" $rule) .) }}{{ end }}
-{{- end }}
-{{- with $keep.maxSize }}{{ $args = concat $args (list "--max-size" .) }}{{ end }}
-{{- if $keep.all }}{{ $args = append $args "--keep-all" }}{{ end }}
-{{- $dropped := $v.droppedRules | default list }}
-{{- range $rule := list "last" "within" "hourly" "daily" "weekly" "monthly" "all" }}
-  {{- if and (not (kindIs "invalid" (index $keep $rule))) (not (index $keep $rule)) }}{{ $dropped = append $dropped (print "keep-" $rule) }}{{ end }}
-{{- end }}
-{{- with $dropped }}{{ $args = concat $args (list "--drop-rule" (uniq . | join ",")) }}{{ end }}
-{{- range $v.droppedRecipients }}
-  {{- $key := trim . }}
-  {{- $args = concat $args (list "--drop-recipient" (hasPrefix "age1" $key | ternary (trunc 20 $key) $key)) }}
-{{- end }}
-{{- if $v.admitKeys }}{{ $args = concat $args (list "--overrule" "archive-keys") }}{{ end }}
+{{- $args = concat $args (list "--endpoints" $v.etcd.endpoint "--archive-etcd" $v.etcd.name) }}
+{{- $args = concat $args (list "--prove-every" (eq (include "agent.seconds" $v.proveEvery) "0" | ternary "0s" $v.proveEvery)) }}
+{{- $args = concat $args (include "agent.archiveArgs" . | fromJsonArray) }}
 {{- with $nodeFiles }}{{ $args = append $args (print "--store-node-files=" .) }}{{ end }}
 {{- range ($v.nodeFiles | default dict).recipients }}{{ $args = concat $args (list "--node-files-recipient" (trim .)) }}{{ end }}
 {{- if $nodePaths }}{{ $args = concat $args (list "--node-files-root" "/node") }}{{ end }}
@@ -139,3 +120,4 @@ spec:
         - {name: heartbeat, secret: {secretName: {{ quote . }}, defaultMode: 256, optional: true}} # the backup starts without it
         {{- end }}
         {{- with $v.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+{{- end }}

@@ -246,7 +246,7 @@ func (s *site) follow(p *pager) {
 	}
 	var running sync.WaitGroup
 	running.Go(func() {
-		if err := (&daemon.Single{Options: options}).Follow(s.t.Context(), p.caller); !errors.Is(err, context.Canceled) {
+		if err := (&daemon.Single{Options: options, Heartbeat: p.caller}).Follow(s.t.Context()); !errors.Is(err, context.Canceled) {
 			s.t.Errorf("the backup has ended: %v", err)
 		}
 	})

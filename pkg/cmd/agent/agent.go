@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	backupcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/backup"
@@ -41,7 +42,10 @@ within 10 seconds. On kubeadm's clusters it also stores the nodes' keys and mani
 the cluster can be rebuilt.
 
 Each control plane node has an agent. One of them writes, and another takes over if it stops. They
-have no permissions in Kubernetes, and know only the public key of the archive.`
+have no permissions in Kubernetes, and know only the public key of the archive.
+
+Where etcd is hidden, as on EKS, GKE and AKS, --through-api installs one pod that records all objects
+through the API server instead. That is for undo, and no backup of etcd.`
 
 const agentName = "kubectl-etcd-agent"
 
@@ -59,7 +63,8 @@ type agentOptions struct {
 	flags                                 *pflag.FlagSet
 
 	place        store.Location
-	installedUID string // the --cluster-uid of the installed agents
+	installedUID string                 // the --cluster-uid of the installed agents
+	recorder     corev1.PodTemplateSpec // with --through-api, the installed agent's; empty if there is none
 }
 
 // NewAgentCommand builds "kubectl etcd agent".
@@ -82,6 +87,7 @@ func (o *agentOptions) addAgentFlags(flags *pflag.FlagSet) {
 	o.flags = flags
 	o.addAgentName(flags)
 	o.AddKeysCheck(flags)
+	o.AddRecording(flags)
 	flags.StringVar(&o.envFrom, "env-from", "", "`SECRET` with the object store's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	flags.StringVar(&o.serviceAccount, "service-account", "", "`NAME` of a service account whose workload identity may use the object store")
 	flags.StringVar(&o.signFrom, "sign-key-from", "", "`SECRET` with your own key to sign backups with, in its field sign-key")
@@ -104,8 +110,8 @@ func (o *agentOptions) addBackupFlags(flags *pflag.FlagSet, except ...string) {
 }
 
 func (o *agentOptions) addAgentName(flags *pflag.FlagSet) {
-	flags.StringVar(&o.name, "agent-name", agentName, "`NAME` of the agents' DaemonSet")
-	flags.StringVar(&o.space, "agent-namespace", "kube-system", "`NAMESPACE` of the agents")
+	flags.StringVar(&o.name, "agent-name", agentName, "`NAME` of the agents' DaemonSet; with --through-api, the default is "+agent.RecorderName)
+	flags.StringVar(&o.space, "agent-namespace", "kube-system", "`NAMESPACE` of the agents; with --through-api, the default is "+agent.RecorderNamespace)
 }
 
 // addDaemonFlags adds the flags that only a running agent has.
@@ -137,6 +143,9 @@ func (o *agentOptions) completeAgent() error {
 	if _, err := metricsPort(o.Metrics); err != nil {
 		return err
 	}
+	if err := o.checkRecorder(); err != nil {
+		return err
+	}
 	if err := o.CompleteSchedule(); err != nil {
 		return err
 	}
@@ -153,7 +162,7 @@ func (o *agentOptions) parsePlace(fix command.Text) (err error) {
 	if err != nil {
 		return err
 	}
-	if folder := o.place.Folder(); folder != "" && (!path.IsAbs(folder) || path.Clean(folder) == "/") {
+	if folder := o.place.Folder(); folder != "" && !o.ThroughAPI && (!path.IsAbs(folder) || path.Clean(folder) == "/") {
 		return cli.Usagef("%s is a folder on the nodes: use an absolute path below /, such as /mnt/backups", folder).Hints(fix)
 	}
 	return nil
@@ -181,6 +190,23 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 	if err := id.Validate(); err != nil {
 		return agent.Options{}, id, cli.BadArchiveName(err)
 	}
+	ca, err := source.ReadCA(o.CAFile)
+	if err != nil {
+		return agent.Options{}, id, err
+	}
+	if err := o.checkOwnSignKey(); err != nil {
+		return agent.Options{}, id, err
+	}
+	metrics, _ := metricsPort(o.Metrics) // checked before
+	options := agent.Options{
+		Namespace: o.space, Name: o.name, Image: o.image, EnvFrom: o.envFrom, SignKey: o.signFrom, ServiceAccount: o.serviceAccount,
+		Port: o.port, MetricsPort: metrics, StoreCA: agent.Certificates(ca),
+	}
+	uid = cmp.Or(uid, o.installedUID)
+	if o.ThroughAPI {
+		options, err = o.recorderOptions(ctx, options, id, uid)
+		return options, id, err
+	}
 	if nodes := collect.AgentsEtcd(cluster).Nodes; o.node != "" && len(nodes) > 0 && !slices.Contains(nodes, o.node) {
 		return agent.Options{}, id, cli.Usagef("--node %s has no %s", o.node, neighbour(cluster, "etcd "+cluster.Name)).Hint(
 			"choose one of %s: %s", strings.Join(nodes, ", "), rerun.Set("--node", rerun.Node))
@@ -191,20 +217,10 @@ func (o *agentOptions) options(ctx context.Context, cluster discover.Cluster, k 
 			"run the backup elsewhere: %s", command.New(command.Archive, "backup", "--follow", "--recipient", "KEY", "--keep-within", "48h",
 				"--endpoints", "URL,URL", "--cacert", "FILE", "--cert", "FILE", "--key", "FILE"))
 	}
-	ca, err := source.ReadCA(o.CAFile)
-	if err != nil {
-		return agent.Options{}, id, err
-	}
-	if err := o.checkOwnSignKey(); err != nil {
-		return agent.Options{}, id, err
-	}
-	metrics, _ := metricsPort(o.Metrics) // checked before
-	return agent.Options{
-		Namespace: o.space, Name: o.name, Image: o.image, EnvFrom: o.envFrom, SignKey: o.signFrom, ServiceAccount: o.serviceAccount,
-		CA: files.CA, Cert: files.Cert, Key: files.Key, Folder: o.place.Folder(), Node: o.node, Nodes: o.readNodes(ctx, cluster, k),
-		Port: o.port, MetricsPort: metrics, StoreCA: agent.Certificates(ca), NodeFiles: o.files.mounts,
-		Args: o.args(cluster, id.Name, id.Etcd, cmp.Or(uid, o.installedUID)),
-	}, id, nil
+	options.CA, options.Cert, options.Key = files.CA, files.Cert, files.Key
+	options.Folder, options.Node, options.Nodes, options.NodeFiles = o.place.Folder(), o.node, o.readNodes(ctx, cluster, k), o.files.mounts
+	options.Args = o.args(cluster, id.Name, id.Etcd, uid)
+	return options, id, nil
 }
 
 // agentsCluster returns the one etcd that the flags name, and shows what could not be read: a member that was not
@@ -229,7 +245,7 @@ func find(ctx context.Context, t *cli.Target) (*connect.Kubernetes, error) {
 	k, err := t.Find(ctx)
 	if absent, ok := errors.AsType[*discover.NotFoundError](err); ok {
 		if instead := distro.Of(absent.Distro).InsteadOfAgent(); !instead.IsZero() {
-			return nil, &discover.NotFoundError{Reason: absent.Reason + ", and the agent can't run there", Instead: instead}
+			return nil, &discover.NotFoundError{Reason: absent.Reason + ", and the agent can't run there", Instead: instead, Hidden: absent.Hidden}
 		}
 	}
 	return k, err
@@ -245,7 +261,7 @@ func neighbour(c discover.Cluster, name string) string {
 
 // usualPort returns the port of an etcd's agents. status --on-node relies on the main one's.
 func usualPort(c discover.Cluster) int {
-	if c.Name == "main" {
+	if c.Name == "main" || c.Name == store.RecordingFolder {
 		return agent.DefaultPort
 	}
 	return agent.DefaultPort - 1
@@ -253,13 +269,18 @@ func usualPort(c discover.Cluster) int {
 
 // args returns the arguments of the backup, which runs without Kubernetes.
 func (o *agentOptions) args(c discover.Cluster, name, etcdName, uid string) []string {
+	own := []string{"--endpoints", endpointsOf(c), "--archive-etcd", etcdName, "--prove-every", deadline.Setting.Format(o.proveEvery)}
+	return slices.Concat(own, o.archiveArgs(name, uid), o.files.args())
+}
+
+// archiveArgs returns the arguments that any agent has.
+func (o *agentOptions) archiveArgs(name, uid string) []string {
 	_, place := agent.StoreProfile(o.place) // a pod has none
-	args := []string{"--endpoints", endpointsOf(c), "--archive", place.Text(), "--archive-name", name, "--archive-etcd", etcdName}
+	args := []string{"--archive", place.Text(), "--archive-name", name}
 	if uid != "" {
 		args = append(args, "--cluster-uid", uid)
 	}
-	args = append(args, "--every", deadline.Setting.Format(o.Every), "--flush", deadline.Setting.Format(o.Flush),
-		"--prove-every", deadline.Setting.Format(o.proveEvery), "--spool-max", o.SpoolMax, "--rate", o.Rate)
+	args = append(args, "--every", deadline.Setting.Format(o.Every), "--flush", deadline.Setting.Format(o.Flush), "--spool-max", o.SpoolMax, "--rate", o.Rate)
 	for _, key := range keysOf(o.Recipients) {
 		args = append(args, "--recipient", key)
 	}
@@ -269,7 +290,7 @@ func (o *agentOptions) args(c discover.Cluster, name, etcdName, uid string) []st
 	if o.Metrics != "" {
 		args = append(args, "--metrics", o.Metrics)
 	}
-	return slices.Concat(args, o.Keep.Args(), o.recordArgs(), o.files.args())
+	return slices.Concat(args, o.Keep.Args(), o.recordArgs())
 }
 
 // endpointsOf returns the URLs at which an agent's pod reaches etcd.

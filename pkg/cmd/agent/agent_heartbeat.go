@@ -71,7 +71,9 @@ func (o *installOptions) viewHeartbeatPlan(s *render.Screen, installed agent.Ins
 		return
 	}
 	while := "current and proven"
-	if o.proveEvery == 0 {
+	if o.ThroughAPI {
+		while = "current and complete"
+	} else if o.proveEvery == 0 {
 		while = "current; there is no proof"
 	}
 	s.Fact("heartbeat", "every "+deadline.Setting.Format(heartbeat.Every)+", while the backup is "+while)

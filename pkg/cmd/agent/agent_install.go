@@ -24,6 +24,9 @@ import (
 const installExample = `  # Back up continuously into a bucket, with the keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
   kubectl etcd agent install s3://bucket/etcd
 
+  # Where etcd is hidden: record every change through the API server, for undo
+  kubectl etcd agent install s3://bucket/prod --through-api
+
   # Change a setting, or upgrade to this version; all other settings stay
   kubectl etcd agent install --keep-within 7d --keep-daily 30`
 
@@ -41,6 +44,9 @@ On kubeadm's clusters, new agents also store their nodes' /etc/kubernetes, encry
 cluster can be rebuilt.
 On k3s and RKE2, keep the servers' token yourself. With an external etcd, the agents run beside the
 API servers.
+
+With --through-api it installs one pod that records all objects, and can read every Secret. That is
+for undo where etcd is hidden. It needs an image. --leave-out adds up, and "none" ends its list.
 
 Run it again to change settings, to upgrade, or after a node has joined.
 The backup has no gap meanwhile. Settings that you leave out stay as they are, and only -o wide shows them.
@@ -151,7 +157,7 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 	if agreed, err := o.Propose(ctx, cli.UpkeepFlags{DryRun: o.DryRun, Yes: o.yes}, cli.Proposal{
 		Result:   render.Object{Kind: "AgentPlan", Name: plan.Name, Value: plan},
 		View:     func(s *render.Screen) { o.viewPlan(s, site, plan) },
-		Question: fmt.Sprintf("Back up etcd %q of context %q like this?", site.cluster.Name, o.ContextName()),
+		Question: fmt.Sprintf("%s of context %q like this?", o.deed(site.cluster, "Back up", "Record"), o.ContextName()),
 	}); !agreed {
 		return err
 	}
@@ -221,7 +227,7 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 
 // mayCopy reports whether the program is copied to the nodes if they can't pull the image.
 func (o *installOptions) mayCopy(site *agentSite) bool {
-	return !o.flags.Changed("image") && (!site.nodes.Replaced || o.force)
+	return !o.ThroughAPI && !o.flags.Changed("image") && (!site.nodes.Replaced || o.force)
 }
 
 // secretVariables names the keys of each kind of store in an agent's Secret.

@@ -22,7 +22,7 @@ func (o *installOptions) viewPlan(s *render.Screen, site *agentSite, p *agent.Pl
 	if p.Updates {
 		verb = "update"
 	}
-	s.Header(fmt.Sprintf("plan: %s the continuous backup of etcd %q", verb, site.cluster.Name))
+	s.Header("plan: " + verb + " " + o.work(site.cluster))
 	if p.Updates {
 		viewChanges(s, p.Changes)
 	}
@@ -132,8 +132,10 @@ func viewCopiedLogin(s *render.Screen, p *agent.Plan) {
 
 // viewPods shows what will run in the cluster.
 func (o *installOptions) viewPods(s *render.Screen, site *agentSite, p *agent.Plan) {
-	viewDaemonSet(s, p)
-	if o.Metrics != "" {
+	o.viewAgents(s, p)
+	if o.Metrics != "" && p.ThroughAPI {
+		s.Fact("metrics", "on "+o.Metrics+" of the pod, without a login")
+	} else if o.Metrics != "" {
 		s.Fact("metrics", "on "+o.Metrics+" of each node, without a login")
 	}
 	o.viewPrivilegedPods(s, site, p)
@@ -148,7 +150,11 @@ func (o *installOptions) viewPods(s *render.Screen, site *agentSite, p *agent.Pl
 	}
 }
 
-func viewDaemonSet(s *render.Screen, p *agent.Plan) {
+func (o *installOptions) viewAgents(s *render.Screen, p *agent.Plan) {
+	if p.ThroughAPI {
+		o.viewRecorder(s, p)
+		return
+	}
 	s.Fact("agents", fmt.Sprintf("DaemonSet %s/%s on %s", p.Namespace, p.Name, strings.Join(p.Nodes, ", ")))
 }
 
@@ -204,6 +210,10 @@ func (o *installOptions) viewInstalled(s *render.Screen, site *agentSite, r *age
 	cli.ViewWarnings(s, r.Warnings)
 	for _, missing := range r.Missing {
 		cli.ViewWarning(s, warning.Advisory(warning.Verdict, "%s", missing))
+	}
+	if o.ThroughAPI {
+		o.viewRecording(s, r)
+		return
 	}
 	backedUp := "etcd is backed up to " + command.Quote(r.Backup.Archive)
 	if len(r.Missing) > 0 {

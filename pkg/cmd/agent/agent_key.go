@@ -147,11 +147,11 @@ func (k archiveKey) viewEarlier(s *render.Screen) {
 
 // describeArchive sets what the key files are to say about the archive. Call it when o.place is complete.
 func (o *installOptions) describeArchive(ctx context.Context, site *agentSite, options agent.Options) {
-	pod := agent.DaemonSet(options).Spec.Template.Spec
+	pod := options.Template().Spec
 	uid, _ := site.k.UID(ctx) // without it, the archive's name identifies the cluster
 	o.key.archive = store.KeyFileArchive{
 		Location: o.place.String(), Cluster: uid, CA: []byte(options.StoreCA), Writer: options.Writer,
-		ID: store.ArchiveID{Name: agent.Flag(pod, "--archive-name"), Etcd: agent.Flag(pod, "--archive-etcd")},
+		ID: store.ArchiveID{Name: agent.Flag(pod, "--archive-name"), Etcd: agent.ArchiveEtcd(pod)},
 	}
 }
 

@@ -46,6 +46,8 @@ and the public key. To do without signatures, add --sign=false.
 A folder as archive must exist on the nodes. It ties the agent to one node, unless you say with
 --shared-folder that all control plane nodes have mounted the same storage there.
 
+With --through-api the output is the Deployment and the role of the agent that records objects.
+
 With --defrag the output is a CronJob, by default named kubectl-etcd-defrag, that runs defrag --auto
 on a schedule. Most runs find nothing to do.
 
@@ -69,9 +71,7 @@ func newAgentManifestCommand(s *cli.Session) *cobra.Command {
 				return o.runAlerts(c.Context(), args)
 			}
 			if o.image == "" {
-				return cli.Usagef("--image is missing: build the image with make image in this program's source, and push it to your registry").Hints(
-					command.Textf("run this: %s", rerun.Set("--image", rerun.Image)),
-					command.Textf("or install the agent without an image: %s", cli.InstallAgent))
+				return o.imageMissing()
 			}
 			if o.defrag {
 				return o.runDefrag(c.Context(), c.Flags(), args)
@@ -97,6 +97,15 @@ func newAgentManifestCommand(s *cli.Session) *cobra.Command {
 	o.AddSomeFlags(flags, findFlags)
 	declareManifest(s, c)
 	return c
+}
+
+func (o *agentOptions) imageMissing() error {
+	var others []command.Text
+	if !o.ThroughAPI {
+		others = append(others, command.Textf("or install the agent without an image: %s", cli.InstallAgent))
+	}
+	return cli.Usagef("--image is missing: build the image with make image in this program's source, and push it to your registry").Hints(
+		command.Textf("run this: %s", rerun.Set("--image", rerun.Image)), others...)
 }
 
 func (o *manifestOptions) complete(args []string) (err error) {
@@ -125,7 +134,7 @@ func (o *manifestOptions) complete(args []string) (err error) {
 }
 
 func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
-	cluster, k, err := agentsCluster(ctx, &o.Target)
+	cluster, k, err := o.findCluster(ctx)
 	if err != nil {
 		return err
 	}
@@ -189,7 +198,15 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 	if options.ClusterDNS {
 		o.Warn(warning.Advisory(warning.Cost, agent.InClusterWarning))
 	}
-	return o.printManifest([]runtime.Object{agent.DaemonSet(options)})
+	if !o.ThroughAPI {
+		return o.printManifest([]runtime.Object{agent.DaemonSet(options)})
+	}
+	o.Warn(warning.Note(warning.Cost, "the agent's role can read every Secret; --leave-out keeps types out of the archive"))
+	objects := agent.NewRecorder(options).Objects()
+	if o.space == agent.RecorderNamespace { // any other one is the user's
+		objects = slices.Insert(objects, 0, runtime.Object(agent.RecorderNamespaceObject(o.space)))
+	}
+	return o.printManifest(objects)
 }
 
 // keepProtection adds the rules and the keys of the agents that the manifest replaces. replaced is empty if there are none.
@@ -210,6 +227,9 @@ func (o *manifestOptions) keepProtection(replaced corev1.PodSpec) error {
 func (o *agentOptions) installedAgent(ctx context.Context, c discover.Cluster, k *connect.Kubernetes) (
 	pod *corev1.PodSpec, node string, replaced corev1.PodTemplateSpec, err error,
 ) {
+	if o.ThroughAPI {
+		return nil, "", o.recorder, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, connect.APITimeout)
 	defer cancel()
 	pods, unlisted := collect.AgentsEtcd(c).Pods(ctx, k.Client.CoreV1())

@@ -10,17 +10,9 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
-// gitOpsOf returns the tool that has applied an agent from a repository, or "".
-func gitOpsOf(i agent.Installed) string {
-	if i.DaemonSet == nil {
-		return ""
-	}
-	return registry.GitOpsManager(i.DaemonSet.ObjectMeta)
-}
-
 // respectGitOps refuses to change an agent that a tool would change back. With --overrule owner, it returns a warning instead.
 func (o *agentOptions) respectGitOps(i agent.Installed) (warnings []warning.Warning, err error) {
-	tool := gitOpsOf(i)
+	tool := registry.GitOpsManager(i.Meta())
 	switch {
 	case tool == "":
 		return nil, nil

@@ -38,9 +38,8 @@ import (
 // agentRunOptions are the options of "kubectl-etcd agent run", which the agents' pods run.
 type agentRunOptions struct {
 	backupcmd.Options
-	port          int
-	proveEvery    time.Duration
-	heartbeatFile string
+	port       int
+	proveEvery time.Duration
 
 	nodeFiles  bool
 	filesRoot  string
@@ -57,11 +56,12 @@ func newAgentRunCommand(s *cli.Session) *cobra.Command {
 	addDaemonFlags(c.Flags(), &o.port, &o.proveEvery)
 	o.AddArchiveFlags(c.Flags())
 	c.Flags().StringVar(&o.SignKey, "sign-key", "", "sign backups with this private key `FILE`")
-	c.Flags().StringVar(&o.heartbeatFile, "heartbeat-file", "", "`FILE` with the heartbeat's URL, which is read before each call")
+	c.Flags().StringVar(&o.Heartbeat.File, "heartbeat-file", "", "`FILE` with the heartbeat's URL, which is read before each call")
 	c.Flags().BoolVar(&o.nodeFiles, "store-node-files", false, "store this node's keys and manifests")
 	c.Flags().StringArrayVar(&o.filesFor, "node-files-recipient", nil, "encrypt the node files for this public `KEY`, instead of --recipient")
 	c.Flags().StringVar(&o.filesRoot, "node-files-root", "/", "`FOLDER` below which the node's paths are mounted")
 	o.AddKeysCheck(c.Flags())
+	o.AddRecording(c.Flags())
 	o.AddFlags(c.Flags())
 	c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName { // a new image may get the arguments of an old install
 		return pflag.NormalizedName(agent.FlagName(name))
@@ -75,7 +75,7 @@ func (o *agentRunOptions) complete([]string) (err error) {
 	if o.Location == "" && o.Getenv(cli.ArchiveEnv) == "" {
 		return cli.RunThis(cli.Usagef("--archive is missing: say where to store the backups"), rerun.Set("--archive", rerun.Location))
 	}
-	if len(o.Endpoints) == 0 {
+	if len(o.Endpoints) == 0 && !o.ThroughAPI {
 		return cli.RunThis(cli.Usagef("--endpoints is missing: name the member on this node"), rerun.Set("--endpoints", rerun.URL))
 	}
 	if err := errors.Join(o.Complete(nil), checkDaemonFlags(o.port, o.proveEvery)); err != nil {
@@ -93,13 +93,16 @@ func (o *agentRunOptions) complete([]string) (err error) {
 			return err
 		}
 	}
-	if o.proveEvery > 0 {
+	if o.proveEvery > 0 && !o.ThroughAPI {
 		o.Writer, err = daemon.WithOwnKey(o.Writer)
 	}
 	return err
 }
 
 func (o *agentRunOptions) run(ctx context.Context) (err error) {
+	if o.ThroughAPI {
+		return o.record(ctx)
+	}
 	archive, bucket, err := o.CreateArchive(ctx, "", nil)
 	if err != nil {
 		return err
@@ -113,7 +116,7 @@ func (o *agentRunOptions) run(ctx context.Context) (err error) {
 		Log:    func(event daemon.Event, text string) { log.Line(o.Now(), string(event), text, nil) },
 		Backup: o.Observed(archive, log, written),
 	}
-	options.Heartbeat, err = o.NewCaller(log, o.heartbeatFile)
+	options.Heartbeat, err = o.NewCaller(log)
 	if err != nil {
 		return err
 	}

@@ -49,12 +49,14 @@ type signKeyOptions struct {
 
 // signKeyResult is the plan and the result of "kubectl etcd agent sign-key".
 type signKeyResult struct {
-	Namespace   string `json:"namespace"`
-	Secret      string `json:"secret"`
-	Creates     bool   `json:"creates"` // the Secret didn't exist
-	Writer      string `json:"writer"`
-	Archive     string `json:"archive"`
-	ArchiveName string `json:"archiveName"`
+	Namespace string `json:"namespace"`
+	Secret    string `json:"secret"`
+	Creates   bool   `json:"creates"` // the Secret didn't exist
+	// CreatesNamespace is only set for --through-api.
+	CreatesNamespace bool   `json:"createsNamespace,omitempty"`
+	Writer           string `json:"writer"`
+	Archive          string `json:"archive"`
+	ArchiveName      string `json:"archiveName"`
 }
 
 func newAgentSignKeyCommand(s *cli.Session) *cobra.Command {
@@ -74,8 +76,9 @@ func newAgentSignKeyCommand(s *cli.Session) *cobra.Command {
 	o.flags.StringVar(&o.envFrom, "env-from", "", "`SECRET` with the store's credentials, if it also names the store's server")
 	o.flags.StringVar(&o.CAFile, "store-ca", "", "`FILE` with the store's private CA, which is noted in the key file")
 	o.addAgentName(o.flags)
+	o.addThroughAPI()
 	o.AddSomeFlags(o.flags, findFlags)
-	declareInCluster(s, c, "agent-name agent-namespace archive-name dry-run random secret",
+	declareInCluster(s, c, "agent-name agent-namespace archive-name dry-run random secret through-api", onlyForEtcd(""),
 		cli.Mode{Name: "without --random", On: cli.Without("random"), Uses: "env-from identity store-ca"})
 	return c
 }
@@ -83,7 +86,9 @@ func newAgentSignKeyCommand(s *cli.Session) *cobra.Command {
 // signKeyCommand returns the command line that creates the signing key of these agents.
 func (o *agentOptions) signKeyCommand(id store.ArchiveID, more ...string) command.Command {
 	args := []string{"agent", "sign-key", o.place.Text(), "--archive-name", id.Name}
-	if id.Etcd != "main" {
+	if o.ThroughAPI {
+		args = append(args, "--through-api")
+	} else if id.Etcd != "main" {
 		args = append(args, "--etcd", id.Etcd)
 	}
 	flags := []string{"agent-name", "agent-namespace", "env-from", "store-ca"}
@@ -142,7 +147,7 @@ func (o *signKeyOptions) readKeyFiles() error {
 }
 
 func (o *signKeyOptions) run(ctx context.Context) error {
-	cluster, k, err := agentsCluster(ctx, &o.Target)
+	cluster, k, err := o.findCluster(ctx)
 	if err != nil {
 		return err
 	}
@@ -170,6 +175,12 @@ func (o *signKeyOptions) run(ctx context.Context) error {
 	result := signKeyResult{
 		Namespace: o.space, Secret: s.secret, Creates: s.create, Writer: s.writer(), Archive: o.key.archive.Location, ArchiveName: o.key.archive.ID.Name,
 	}
+	if o.ThroughAPI && s.create {
+		result.CreatesNamespace, err = agent.LacksNamespace(ctx, k.Client.CoreV1(), o.space)
+		if err != nil {
+			return err
+		}
+	}
 	object, files := render.Object{Kind: "AgentSignKey", Name: s.secret, Value: result}, o.key.changes()
 	if s.create || len(files) > 0 {
 		if agreed, err := o.Propose(ctx, cli.UpkeepFlags{DryRun: o.DryRun, Yes: o.yes}, cli.Proposal{
@@ -177,6 +188,11 @@ func (o *signKeyOptions) run(ctx context.Context) error {
 			View:     func(screen *render.Screen) { result.viewPlan(screen, files, s.orphans) },
 			Question: fmt.Sprintf("Prepare the signing key in context %q?", o.ContextName()),
 		}); !agreed {
+			return err
+		}
+	}
+	if result.CreatesNamespace {
+		if err := agent.CreateNamespace(ctx, k.Client.CoreV1(), o.space, nil); err != nil {
 			return err
 		}
 	}
@@ -297,6 +313,9 @@ func (r signKeyResult) viewPlan(s *render.Screen, files []string, orphans bool) 
 		s.Fact("signs", "with a key that it puts into Secret "+r.Namespace+"/"+r.Secret)
 	} else {
 		s.Fact("signs", "with the key in Secret "+r.Namespace+"/"+r.Secret)
+	}
+	if r.CreatesNamespace {
+		s.Note("creates the namespace "+r.Namespace, render.Plain)
 	}
 	if orphans {
 		s.Note(orphansText, render.Warn)

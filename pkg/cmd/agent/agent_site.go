@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
@@ -23,6 +22,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/relay"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -38,21 +38,18 @@ type agentSite struct {
 	warnings  []warning.Warning // for the plan
 }
 
-// withApps adds the API group of DaemonSets to a client.
-type withApps struct {
-	connect.Client
-	apps appsclient.AppsV1Interface
-}
-
-func (c withApps) AppsV1() appsclient.AppsV1Interface { return c.apps }
-
 // openSite finds the etcd that the flags name, and its agent. Unless the flags name the agent, it is the installed one.
 func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*agentSite, error) {
-	cluster, k, err := agentsCluster(ctx, &o.Target)
+	cluster, k, err := o.findCluster(ctx)
 	if err != nil {
 		return nil, err
 	}
 	site, e := o.newSite(cluster, k), collect.AgentsEtcd(cluster)
+	if o.ThroughAPI {
+		site.freePort = agent.DefaultPort
+		site.installed, err = site.FindRecorder(ctx, o.space, o.name)
+		return site, o.respectOwner(site, err)
+	}
 	bounded, cancel := context.WithTimeout(ctx, connect.APITimeout)
 	defer cancel()
 	pods, err := e.Pods(bounded, k.Client.CoreV1())
@@ -66,11 +63,7 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 	if errors.Is(err, agent.ErrDeployment) {
 		return nil, refuseDeployment(o.space, o.name)
 	}
-	if err != nil && !errors.Is(err, agent.ErrHelm) {
-		return nil, err
-	}
-	warnings, refusal := o.respectGitOps(site.installed) // before Helm, because Flux would undo a helm upgrade too
-	if site.warnings, err = warnings, cmp.Or(refusal, err); err != nil {
+	if err := o.respectOwner(site, err); err != nil {
 		return nil, err
 	}
 	if t := site.installed.Template(); t != nil && !e.HasAgent(t.Spec) {
@@ -86,6 +79,15 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 		site.freePort--
 	}
 	return site, nil
+}
+
+// respectOwner refuses an agent that another tool manages. found is the error of the search for it.
+func (o *agentOptions) respectOwner(site *agentSite, found error) (refusal error) {
+	if found != nil && !errors.Is(found, agent.ErrHelm) {
+		return found
+	}
+	site.warnings, refusal = o.respectGitOps(site.installed) // before Helm, because Flux would undo a helm upgrade too
+	return cmp.Or(refusal, found)
 }
 
 // refuseDeployment returns [agent.ErrDeployment] with the steps that remove it.
@@ -125,10 +127,8 @@ func (o *agentOptions) nameAgent(flags *pflag.FlagSet, etcdName string, pods []c
 
 func (o *agentOptions) newSite(cluster discover.Cluster, k *connect.Kubernetes) *agentSite {
 	site := &agentSite{k: k, cluster: cluster, shells: cli.PodShells{Session: o.Session, Image: o.HelperImage}}
-	site.Installer = agent.Installer{
-		Client: withApps{k.Client, k.Apps}, Dial: k.DialPod,
-		Step: newSteps(o.Session), Notice: o.Warn,
-	}
+	site.Installer = collect.Installer(k)
+	site.Step, site.Notice = newSteps(o.Session), o.Warn
 	for _, pod := range agent.Hosts(cluster) {
 		if agent.LacksRole(cluster, pod) || slices.ContainsFunc(site.Nodes, func(n agent.Node) bool { return n.Name == pod.Node }) {
 			continue
@@ -168,7 +168,11 @@ func (s *agentSite) explain(err error, flags command.Flags) error {
 		return command.WithHint(err, "choose an image with cat and nsenter that the nodes can pull: %s", rerun.Set("--helper-image", rerun.Image))
 	case errors.Is(err, agent.ErrNotStarted), errors.Is(err, agent.ErrNotReadBack):
 		command.ReplaceFlags(&flags.Cluster, "program") // uninstall copies none
-		uninstall := command.Textf("%s", command.New(command.Kubernetes, "agent", "uninstall")).With(flags)
+		words := []string{"agent", "uninstall"}
+		if s.cluster.Name == store.RecordingFolder {
+			words = append(words, "--through-api")
+		}
+		uninstall := command.Textf("%s", command.New(command.Kubernetes, words...)).With(flags)
 		return command.WithHints(err, command.Textf("read their logs: kubectl logs --prefix -n %s -l %s",
 			command.Quote(s.installed.Namespace), command.Quote("app.kubernetes.io/instance="+s.installed.Name)),
 			command.Textf("the agents keep trying; fix the cause, then run this again: %s", rerun.Same()),

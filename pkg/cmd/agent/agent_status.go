@@ -15,6 +15,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/discover"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -32,6 +33,8 @@ each node's keys and manifests were stored. -o wide adds pods and revisions.
 Once a day, the writer proves the backup: it reads the newest state back from the store, and compares
 its hash with that of etcd's members. --prove does that now. It needs no key. The agents
 remember the last 31 proofs, and -o wide or -o json shows them all.
+
+An agent that records through the API server is shown too. It is no backup of etcd, and has no proof.
 
 The exit code is 0 if the backup is ok, 5 if backups are damaged or lost, and 3 otherwise.`
 
@@ -63,6 +66,11 @@ func newAgentStatusCommand(s *cli.Session) *cobra.Command {
 
 func (o *agentStatusOptions) run(ctx context.Context) error {
 	k, err := find(ctx, &o.Target)
+	hidden := errors.As(err, new(*discover.NotFoundError)) && o.WhyNoEtcd(err, false) != "" && !o.Given("namespace")
+	unfound := err
+	if hidden {
+		k, err = o.WithoutSearch()
+	}
 	if err != nil {
 		return err
 	}
@@ -85,11 +93,24 @@ func (o *agentStatusOptions) run(ctx context.Context) error {
 			backups, keep[title(b)] = append(backups, b), toKeep(cluster)
 		}
 	}
-	if len(backups) == 0 {
+	if len(backups) == 0 && !hidden {
 		backups = agent.Judge(nil)
 	}
+	recordings := collect.AskRecorders(ctx, k, o.Timeout)
+	switch installed := recordings[0].Name != ""; {
+	case hidden && !installed && !cli.IsHidden(unfound):
+		return unfound
+	case hidden && o.prove:
+		return cli.RunThis(cli.Usagef("a recording has no proof, because the API server gives no hash to compare it with; verify reads it back"), rerun.Without("--prove"))
+	case hidden, installed && o.Name == "":
+		backups = append(backups, recordings...)
+	}
 	err = o.Print(cli.ListOf("AgentStatus", backups, func(b agent.Backup) string { return b.Name }), func(s *render.Screen) {
-		s.Header(statusHeader)
+		if hidden {
+			s.Header("recording")
+		} else {
+			s.Header(statusHeader)
+		}
 		cli.ViewEach(s, backups, title, func(s *render.Screen, b agent.Backup) {
 			viewAgents(s, b, keep[title(b)], o.LeadOut(cli.BackupFix(b)))
 		})

@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
@@ -11,6 +12,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
 )
 
 // viewAgents shows the agents of a backup, what is wrong with it, and the verdict. keep is from toKeep.
@@ -113,6 +115,7 @@ func viewWriter(s *render.Screen, r *agent.Report, reasons []string) {
 		s.Fact("waiting", etcd.Count(r.Waiting, "file")+" with changes, on the disk of "+r.Node)
 	}
 	switch p := r.Proofs; {
+	case path.Base(r.Name) == store.RecordingFolder:
 	case p.Off:
 		s.Fact("proof", "turned off")
 	case p.Failing():

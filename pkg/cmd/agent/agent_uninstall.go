@@ -16,7 +16,8 @@ import (
 )
 
 const uninstallLong = `Stops the continuous backup, and removes all that agent install has made: the agents, their Secrets,
-the CronJob that defragments, and the program on the nodes.
+the CronJob that defragments, and the program on the nodes. With --through-api it removes the agent
+that records objects, with its role; its namespace stays.
 
 The archive and your private key stay, so you can still restore from them.`
 
@@ -41,9 +42,11 @@ func newAgentUninstallCommand(s *cli.Session) *cobra.Command {
 	cli.AddYes(c.Flags(), &o.yes)
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the plan, and change nothing")
 	cli.AddCheck(c.Flags(), &o.force, rerun.Owner, "Argo CD, Flux or Cluster API would undo it")
-	o.addAgentName(c.Flags())
+	o.flags = c.Flags()
+	o.addAgentName(o.flags)
+	o.addThroughAPI()
 	o.AddSomeFlags(c.Flags(), findFlags+" helper-image")
-	declareInCluster(s, c, "agent-name agent-namespace dry-run helper-image overrule=owner")
+	declareInCluster(s, c, "agent-name agent-namespace dry-run helper-image overrule=owner through-api", onlyForEtcd(""))
 	return c
 }
 
@@ -54,7 +57,7 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 	}
 	defer site.shells.Close(ctx)
 	plan := site.PlanRemoval(site.installed)
-	if len(plan.Objects) == 0 {
+	if len(plan.Objects)+len(plan.Roles) == 0 {
 		return o.Print(o.object(plan), func(s *render.Screen) {
 			s.Result(render.Good, "ok", fmt.Sprintf("nothing to remove: there is no agent %s/%s", o.space, o.name))
 		})
@@ -65,8 +68,8 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 	}
 	if agreed, err := o.Propose(ctx, cli.UpkeepFlags{DryRun: o.DryRun, Yes: o.yes}, cli.Proposal{
 		Result:   o.object(plan),
-		View:     func(s *render.Screen) { viewRemoval(s, site.cluster.Name, plan) },
-		Question: fmt.Sprintf("Stop backing up etcd %q of context %q?", site.cluster.Name, o.ContextName()),
+		View:     func(s *render.Screen) { viewRemoval(s, o.work(site.cluster), plan) },
+		Question: fmt.Sprintf("Stop %s of context %q?", o.deed(site.cluster, "backing up", "recording"), o.ContextName()),
 	}); !agreed {
 		return err
 	}
@@ -87,9 +90,14 @@ func (o *uninstallOptions) object(plan agent.Removal) render.Object {
 	return render.Object{Kind: "AgentRemoval", Name: o.name, Value: plan}
 }
 
-func viewRemoval(s *render.Screen, etcdName string, plan agent.Removal) {
-	s.Header(fmt.Sprintf("plan: stop the continuous backup of etcd %q", etcdName))
-	s.Fact("deletes", strings.Join(plan.Objects, ", ")+" in namespace "+plan.Namespace)
+func viewRemoval(s *render.Screen, work string, plan agent.Removal) {
+	s.Header("plan: stop " + work)
+	if len(plan.Objects) > 0 {
+		s.Fact("deletes", strings.Join(plan.Objects, ", ")+" in namespace "+plan.Namespace)
+	}
+	if len(plan.Roles) > 0 {
+		s.Fact("deletes", strings.Join(plan.Roles, ", "))
+	}
 	if plan.Program != "" {
 		s.Fact("program", "temporary privileged pods remove it from "+plan.Program+" on each node")
 	}

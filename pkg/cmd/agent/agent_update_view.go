@@ -69,7 +69,7 @@ func (o *installOptions) viewUpdate(s *render.Screen, site *agentSite, p *agent.
 	if p.Changed(agent.HeartbeatSetting) || !o.Heartbeat.Address.IsZero() {
 		o.viewHeartbeatPlan(s, site.installed, p)
 	}
-	viewDaemonSet(s, p)
+	o.viewAgents(s, p)
 	o.viewPrivilegedPods(s, site, p)
 	if p.Changed(agent.ImageSetting) && o.fallback != "" {
 		s.Fact("image", o.fallback)

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent/daemon"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -179,7 +180,7 @@ func (o *Options) toStdout() bool { return o.file == "-" }
 
 func (o *Options) run(ctx context.Context) (err error) {
 	if o.ThroughAPI {
-		return o.runRecording(ctx)
+		return o.RunRecording(ctx, func(*daemon.Single, string) {})
 	}
 	c, err := o.ConnectOne(ctx)
 	if o.WhyNoEtcd(err, false) != "" {

@@ -5,16 +5,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/spf13/pflag"
+	"k8s.io/client-go/rest"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent/daemon"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/store"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // RecordingFlags are the flags for a backup through the API server.
@@ -45,18 +49,45 @@ func (o *Options) checkRecording() error {
 	return nil
 }
 
-// OpenRecorder checks the user's rights, and returns what reads the cluster.
-func (o *Options) OpenRecorder(ctx context.Context) (*apiserver.Recorder, error) {
+func (o *Options) recordingConfig() (*rest.Config, error) {
 	config, err := o.RESTConfig()
+	if err == nil && o.InPod {
+		config.Proxy = http.ProxyURL(nil) // a pod's HTTPS_PROXY is for the store
+	}
+	return config, err
+}
+
+// TypeNames returns the full names of the types in --leave-out. It refuses one that the API server doesn't have: what was meant would
+// be recorded.
+func (o *Options) TypeNames(ctx context.Context, given []string) ([]string, error) {
+	config, err := o.recordingConfig()
+	if err != nil || len(given) == 0 {
+		return nil, err
+	}
+	names, err := apiserver.TypeNames(ctx, config, given)
+	if _, unknown := errors.AsType[*apiserver.UnknownTypeError](err); unknown {
+		return nil, cli.Usagef("--leave-out: %w", err).Hint("use a name from this list: kubectl api-resources")
+	}
+	return names, err
+}
+
+// openRecorder checks the user's rights, and returns what reads the cluster.
+func (o *Options) openRecorder(ctx context.Context) (*apiserver.Recorder, error) {
+	config, err := o.recordingConfig()
 	if err != nil {
 		return nil, err
 	}
 	o.Stepf("finding the types of objects")
 	defer o.EndStep()
-	recorder, err := apiserver.OpenRecorder(ctx, config, apiserver.RecordOptions{Namespace: *o.Kube.Namespace, LeaveOut: o.LeaveOut})
-	if _, unknown := errors.AsType[*apiserver.UnknownTypeError](err); unknown {
-		return nil, cli.Usagef("--leave-out: %w", err).Hint("use a name from this list: kubectl api-resources")
+	types, err := o.TypeNames(ctx, o.LeaveOut)
+	if unknown, is := errors.AsType[*apiserver.UnknownTypeError](err); is && o.InPod && strings.Contains(unknown.Type, ".") {
+		o.Warn(warning.Note(warning.State, "--leave-out: %v; it is left out if it gets one", unknown)) // a definition that is deleted must not stop the agent
+		types, err = o.LeaveOut, nil
 	}
+	if err != nil {
+		return nil, err
+	}
+	recorder, err := apiserver.OpenRecorder(ctx, config, apiserver.RecordOptions{Namespace: *o.Kube.Namespace, LeaveOut: types})
 	refusal, forbidden := errors.AsType[*apiserver.ForbiddenError](err)
 	switch {
 	case !forbidden:
@@ -72,8 +103,8 @@ func (o *Options) OpenRecorder(ctx context.Context) (*apiserver.Recorder, error)
 	return nil, command.WithHints(fmt.Errorf("nothing is recorded, because %w", err), hints...)
 }
 
-// RecordingID returns the archive of a recording. Each namespace has its own.
-func (o *Options) RecordingID(ctx context.Context, recorder *apiserver.Recorder) (id store.ArchiveID, uid string, err error) {
+// recordingID returns the archive of a recording. Each namespace has its own.
+func (o *Options) recordingID(ctx context.Context, recorder *apiserver.Recorder) (id store.ArchiveID, uid string, err error) {
 	cluster, err := recorder.Identify(ctx)
 	id = store.ArchiveID{Name: o.ArchiveName, Etcd: store.RecordingFolder}
 	if id.Name == "" {
@@ -83,13 +114,13 @@ func (o *Options) RecordingID(ctx context.Context, recorder *apiserver.Recorder)
 	return id, cmp.Or(o.uid, cluster.KubeSystemUID), err
 }
 
-// runRecording stores all objects once, or follows all changes.
-func (o *Options) runRecording(ctx context.Context) (err error) {
-	recorder, err := o.OpenRecorder(ctx)
+// RunRecording stores all objects once, or follows all changes. starting gets the writer that follows, and its archive's location.
+func (o *Options) RunRecording(ctx context.Context, starting func(writer *daemon.Single, location string)) (err error) {
+	recorder, err := o.openRecorder(ctx)
 	if err != nil {
 		return err
 	}
-	id, uid, err := o.RecordingID(ctx, recorder)
+	id, uid, err := o.recordingID(ctx, recorder)
 	if err != nil {
 		return err
 	}
@@ -100,7 +131,7 @@ func (o *Options) runRecording(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, bucket.Close()) }()
 	options.Recorder, options.WaitWhenFull = recorder, o.InPod
 	if o.Follow {
-		return o.followInto(ctx, nil, options)
+		return o.followInto(ctx, nil, options, func(writer *daemon.Single) { starting(writer, bucket.String()) })
 	}
 	return o.addBase(ctx, nil, options, bucket)
 }

@@ -137,7 +137,7 @@ func (o *Options) runArchive(ctx context.Context, c *connect.Cluster, sources []
 	defer func() { err = errors.Join(err, bucket.Close()) }()
 	options.Sources, options.Snapshot = sources, o.snapshotOptions(c)
 	if o.Follow {
-		return o.followInto(ctx, c, options)
+		return o.followInto(ctx, c, options, nil)
 	}
 	return o.addBase(ctx, c, options, bucket)
 }

@@ -18,6 +18,8 @@ type Heartbeat struct {
 
 	Address heartbeat.Address // zero without a URL
 	Off     bool
+	// File has the URL instead, in an agent's pod.
+	File string
 	// From is the name of the flag or the variable; empty if neither is set.
 	From string
 }
@@ -49,10 +51,10 @@ func (h *Heartbeat) refuseForPipe() error {
 		"call the URL in your script after the whole pipeline has succeeded, and run: %s", rerun.Set("--"+cli.HeartbeatFlag, rerun.From(&off)))
 }
 
-// NewCaller returns the heartbeat of a continuous backup, or nil if it has none. file, unless it is empty, has the URL.
-func (o *Options) NewCaller(log *FollowLog, file string) (*heartbeat.Caller, error) {
+// NewCaller returns the heartbeat of a continuous backup, or nil if it has none.
+func (o *Options) NewCaller(log *FollowLog) (*heartbeat.Caller, error) {
 	address := func() (heartbeat.Address, error) { return o.Heartbeat.Address, nil }
-	if file != "" {
+	if file := o.Heartbeat.File; file != "" {
 		address = func() (heartbeat.Address, error) { return heartbeat.ReadFile(file) }
 	} else if o.Heartbeat.Address.IsZero() {
 		return nil, nil

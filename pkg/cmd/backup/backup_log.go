@@ -43,10 +43,10 @@ func inheritedText(n *backup.SegmentNotice) string {
 	return fmt.Sprintf("stored %s up to revision %d, which an earlier writer had left", etcd.Count(n.Summary.Events, "event"), n.Summary.Last)
 }
 
-// followInto backs up all changes until it is stopped, and logs a line for every event.
-func (o *Options) followInto(ctx context.Context, c *connect.Cluster, options backup.ArchiveOptions) (err error) {
+// followInto backs up all changes until it is stopped, and logs a line for every event. starting, unless it is nil, gets the writer.
+func (o *Options) followInto(ctx context.Context, c *connect.Cluster, options backup.ArchiveOptions, starting func(*daemon.Single)) (err error) {
 	log := &FollowLog{Out: render.Raw(o.Out), JSON: o.Format.Structured(), Every: o.Every}
-	caller, err := o.NewCaller(log, "")
+	caller, err := o.NewCaller(log)
 	if err != nil {
 		return err
 	}
@@ -60,9 +60,12 @@ func (o *Options) followInto(ctx context.Context, c *connect.Cluster, options ba
 	var note sync.WaitGroup // the backup must not wait for it
 	looking, stop := context.WithCancel(ctx)
 	note.Go(func() { o.filesNotIn(looking, c, options.Archive, o.from).log(log, o.Now()) })
-	single := &daemon.Single{Options: o.Observed(options, log, watch)}
+	single := &daemon.Single{Options: o.Observed(options, log, watch), Heartbeat: caller}
 	watch.JudgeBy(single.Verdict)
-	err = single.Follow(ctx, caller)
+	if starting != nil {
+		starting(single)
+	}
+	err = single.Follow(ctx)
 	stop()
 	note.Wait()
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {

@@ -75,7 +75,7 @@ func (f *ArchiveFlags) archive() source.Archive {
 func (s *Session) AddEtcd(spec *source.Spec, c *connect.Cluster, live past.Source) {
 	spec.Etcd = &source.Etcd{Source: live}
 	if OwnEtcd(c) {
-		spec.Agent = s.agentIn(c.Kubernetes.Client.CoreV1(), c.Kubernetes.Apps)
+		spec.Agent = s.agentIn(c.Kubernetes.Client.CoreV1(), c.Kubernetes.Apps, c.Kubernetes.Roles)
 	}
 	spec.OnFallback = func(a source.Archive) { s.UseArchive(spec, a) }
 }

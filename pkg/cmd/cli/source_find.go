@@ -8,6 +8,7 @@ import (
 
 	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+	rbacclient "k8s.io/client-go/kubernetes/typed/rbac/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/connect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
@@ -21,7 +22,7 @@ const FindsArchive = "Without --archive, it reads the agent's archive, or the on
 // writes, or else the one that the key file names.
 func (s *Session) FindArchive(ctx context.Context, spec *source.Spec) error {
 	if spec.Archive.Location == "" && !s.Given("endpoints") {
-		spec.Agent = s.kubeconfigAgent()
+		spec.Agent = s.KubeconfigAgent()
 	}
 	return s.findArchive(ctx, spec)
 }
@@ -75,8 +76,8 @@ func (s *Session) UseArchive(spec *source.Spec, a source.Archive) {
 	s.HintFlags.Archive = slices.Concat(s.HintFlags.Archive, s.KubeFlags())
 }
 
-// kubeconfigAgent returns the way to the agent of the kubeconfig's cluster, or nil if there is no kubeconfig to use.
-func (s *Session) kubeconfigAgent() *source.Agent {
+// KubeconfigAgent returns the way to the agent of the kubeconfig's cluster, or nil if there is no kubeconfig to use.
+func (s *Session) KubeconfigAgent() *source.Agent {
 	config, err := s.ConfigAside()
 	if err != nil {
 		s.Log.Info("can't look for the backup agent", "because", err)
@@ -87,19 +88,20 @@ func (s *Session) kubeconfigAgent() *source.Agent {
 	}
 	core, coreErr := coreclient.NewForConfig(config)
 	apps, appsErr := appsclient.NewForConfig(config)
-	if err := cmp.Or(coreErr, appsErr); err != nil {
+	roles, rolesErr := rbacclient.NewForConfig(config)
+	if err := cmp.Or(coreErr, appsErr, rolesErr); err != nil {
 		s.Warn(warning.Note(warning.Detour, "no agent is looked for: %v", err))
 		return nil
 	}
 	if config.ExecProvider == nil { // a login may ask at the terminal
 		s.Stepf("looking for the backup agent at %s", WithoutPassword(config.Host))
 	}
-	return s.agentIn(core, apps)
+	return s.agentIn(core, apps, roles)
 }
 
-func (s *Session) agentIn(core coreclient.CoreV1Interface, apps appsclient.DaemonSetsGetter) *source.Agent {
+func (s *Session) agentIn(core coreclient.CoreV1Interface, apps appsclient.AppsV1Interface, roles rbacclient.ClusterRoleBindingsGetter) *source.Agent {
 	return &source.Agent{
-		Client: core, Apps: apps, Context: s.ContextName(), Unrelated: s.Given("ssh") || s.Given("on-node"),
+		Client: core, Apps: apps, Roles: roles, Context: s.ContextName(), Unrelated: s.Given("ssh") || s.Given("on-node"),
 		Getenv: s.Getenv, Timeout: connect.APITimeout, Log: s.Log,
 	}
 }

@@ -56,6 +56,12 @@ func IsManaged(failure error) bool {
 	return notFound && missing.Provider != ""
 }
 
+// IsHidden reports whether a kubeconfig can't lead to this cluster's etcd, or the cluster has none.
+func IsHidden(failure error) bool {
+	missing, notFound := errors.AsType[*discover.NotFoundError](failure)
+	return notFound && missing.Hidden
+}
+
 // WithoutEtcd says that the command reads the API server. Hints then leave out what needs etcd or its backups.
 func (s *Session) WithoutEtcd() { s.withoutEtcd = true }
 

@@ -396,6 +396,15 @@ func (t *Target) ConnectToChange(ctx context.Context, f UpkeepFlags, what string
 	return c, nil
 }
 
+// WithoutSearch returns the way to the kubeconfig's cluster, without its etcd.
+func (t *Target) WithoutSearch() (*connect.Kubernetes, error) {
+	config, err := t.RESTConfig()
+	if err != nil {
+		return nil, err
+	}
+	return connect.WithoutEtcd(connect.Options{Kubernetes: config, Logger: t.Log})
+}
+
 // Find looks for the clusters that the flags name in Kubernetes, and opens none.
 func (t *Target) Find(ctx context.Context) (*connect.Kubernetes, error) {
 	config, err := t.RESTConfig()

@@ -63,6 +63,9 @@ func BackupSummary(b agent.Backup) string {
 	}
 	switch b.State {
 	case agent.None:
+		if b.Recording {
+			return "no agent records this cluster"
+		}
 		return "no agent backs up this etcd"
 	case agent.Unknown:
 		return "no writer has reported how far it is"
@@ -84,6 +87,9 @@ func BackupSummary(b agent.Backup) string {
 		}
 		return stored + " in " + command.Quote(b.Archive)
 	}
+	if b.Recording {
+		return stored + " in " + command.Quote(b.Archive) + ", for undo"
+	}
 	proven := "not proven"
 	if b.Proofs.Passed != nil {
 		proven = "proven " + Ago(b.Proofs.Passed.Age)
@@ -93,6 +99,9 @@ func BackupSummary(b agent.Backup) string {
 
 // BackupFix returns the next step for a backup, if it needs one.
 func BackupFix(b agent.Backup) command.Text {
+	if b.Recording {
+		return recordingFix(b)
+	}
 	troubled := slices.IndexFunc(b.Agents, func(a agent.Agent) bool { return a.Report != nil && a.Report.Problem != "" })
 	explained := b.State.Fails() && troubled >= 0 // one more agent would have the same problem
 	switch {
@@ -254,6 +263,10 @@ func BackupLine(s *render.Screen, b agent.Backup) {
 		if len(b.Reasons) > 0 {
 			summary += "; " + etcd.Shorten(errors.New(b.Reasons[0])) // agent status has all of it
 		}
+	}
+	if b.Recording {
+		s.Finding(tone, "recording", summary)
+		return
 	}
 	s.Finding(tone, "backup", summary)
 	switch files := b.NodeFiles; {

@@ -49,6 +49,8 @@ Where etcd has no pods, it asks to start some. ETCDCTL_ENDPOINTS is ignored; use
 what stands out: the paths between the parts, what differs between the nodes, what has changed, and
 the warnings in the logs of the last hour. -o wide shows all of that.
 
+Where etcd is hidden, as on EKS, GKE and AKS, it shows the database's size and the recording for undo.
+
 To bring back a deleted object, use kubectl etcd undelete TYPE/NAME.
 
 A certificate that expires within 30 days is a warning, within 7 days critical. A backup that is
@@ -124,6 +126,9 @@ func (o *statusOptions) run(ctx context.Context) (err error) {
 		return o.runBySSH(ctx)
 	}
 	reached, err := o.Connect(ctx)
+	if missing := hiddenBy(&o.Target, err); missing != nil {
+		return o.runHidden(ctx, missing)
+	}
 	if err != nil {
 		return o.WithUndo(err)
 	}

@@ -120,6 +120,13 @@ func (o *statusOptions) askContext(ctx context.Context, name string, logins chan
 		Kubernetes: search, Name: o.Name, All: o.Line().Has("all-etcd"), ReadOnly: true, Timeout: o.Timeout, Logger: o.Log.With("context", name),
 		Notice: func(w warning.Warning) { o.Detailf("%s: %s", name, w.Line()) },
 	})
+	if missing := hiddenBy(&o.Target, err); missing != nil {
+		k, err := connect.WithoutEtcd(connect.Options{Kubernetes: config, Logger: o.Log.With("context", name)})
+		if err != nil {
+			return nil, err
+		}
+		return []clusterStatus{o.observeHidden(ctx, k, missing)}, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +179,7 @@ func (o *statusOptions) notAsked(err error) clusterStatus {
 
 // level returns the level for --fail-on. What could not be asked is a warning, unless no user can ask it.
 func (c clusterStatus) level() etcd.Level {
-	if c.Verdict.Level == etcd.LevelUnmeasured && c.Provider == "" {
+	if c.Verdict.Level == etcd.LevelUnmeasured && c.Provider == "" && c.Hidden == nil {
 		return etcd.LevelWarning
 	}
 	return c.Verdict.Level

@@ -60,6 +60,9 @@ func membersText(c clusterStatus) string {
 
 // fullest returns the share of its quota that the fullest member uses.
 func fullest(c clusterStatus) string {
+	if h := c.Hidden; h != nil && h.Size > 0 && h.Quota > 0 {
+		return render.Percent(h.Size, h.Quota)
+	}
 	known := slices.DeleteFunc(slices.Clone(c.Members), func(m etcd.MemberView) bool { return m.Status == nil || m.Quota <= 0 })
 	if len(known) == 0 {
 		return "-"
@@ -89,6 +92,8 @@ func backupCell(c clusterStatus) render.Cell {
 
 func verdictText(c clusterStatus) string {
 	switch v := c.Verdict; {
+	case c.Hidden != nil:
+		return hiddenText(c)
 	case v.State == etcd.Unknown && len(c.Members) == 0:
 		return v.Summary
 	case v.Level == etcd.LevelOK:

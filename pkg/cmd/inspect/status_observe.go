@@ -39,6 +39,9 @@ type clusterStatus struct {
 	// NewestSnapshot is one that k3s or RKE2 has taken by itself. It is only looked for if there is no agent.
 	NewestSnapshot *source.NativeSnapshot `json:"newestSnapshot,omitempty"`
 
+	// Hidden is set if a kubeconfig can't lead to this cluster's etcd. There are no members then.
+	Hidden *hiddenStatus `json:"hidden,omitempty"`
+
 	own       source.NativeSet
 	backupFix command.Text // for the finding of judgeBackup
 	alone     string       // with --all-contexts, the command that shows only this context

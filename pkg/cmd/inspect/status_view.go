@@ -48,6 +48,12 @@ func statusColumns(c clusterStatus) []render.Column {
 // viewStatus shows the members of each cluster, then the verdict, its reasons and the fix. at is the time of a watch, or "".
 func viewStatus(s *render.Screen, clusters []clusterStatus, at string) {
 	first := clusters[0]
+	if first.Hidden != nil {
+		s.Header(first.Provider, at)
+		s.Gap()
+		viewHidden(s, first)
+		return
+	}
 	if len(clusters) > 1 {
 		s.Header(first.Distro, at)
 	} else {

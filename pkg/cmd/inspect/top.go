@@ -43,7 +43,7 @@ Writes are counted in the history that etcd already has. A client is the field m
 Keys that are not Kubernetes' objects are listed by their prefix. Encrypted values count by their size.
 
 Of a running etcd, it reads one follower: a large one through a snapshot, in an encrypted temporary file.
-That also works while etcd is read-only.`
+That also works while etcd is read-only. Where etcd is hidden, it shows the API server's counts by resource.`
 
 // options are the options of "kubectl etcd top".
 type options struct {

@@ -28,6 +28,9 @@ const pageTimeout = time.Minute
 // live reports on the running etcd.
 func (o *options) live(ctx context.Context, rows top.Options) (result, error) {
 	c, err := o.ConnectToRead(ctx, "") // it needs no certificate: while the database is full, no pod can be started to get one
+	if missing := hiddenBy(&o.Target, err); missing != nil {
+		return o.estimate(ctx, missing, rows)
+	}
 	if err != nil {
 		return result{}, err
 	}

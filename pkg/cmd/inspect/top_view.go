@@ -34,6 +34,10 @@ func fitted(s *render.Screen, r result, flags command.Flags) result {
 
 // view shows the rows, the parts of the database and the causes, and then whether there is room.
 func view(s *render.Screen, r result, flags command.Flags) {
+	if r.Estimated {
+		viewEstimate(s, r)
+		return
+	}
 	s.Header(r.Source)
 	s.Gap()
 	cli.SayHidden(s, s.Table(table(s, r.Report)))
@@ -194,6 +198,9 @@ type column struct {
 func columns(s *render.Screen, r *top.Report) []column {
 	number := s.Number
 	objects := column{render.Column{Title: "OBJECTS"}, func(c top.Count) string { return number(c.Objects) }}
+	if r.Estimated {
+		return estimatedColumns(objects, r)
+	}
 	size := column{render.Column{Title: "SIZE"}, func(c top.Count) string { return render.Bytes(c.Bytes) }}
 	writes := column{render.Column{Title: "WRITES"}, func(c top.Count) string { return number(c.Writes) }}
 	if _, timed := r.Window.PerMinute(0); timed {

@@ -77,10 +77,17 @@ func (o *objectOptions) openAPIServer(ctx context.Context, q question) error {
 	if err != nil && (q.Only.Name == "" || !past.IsUnread(err)) { // both ways have failed
 		return fmt.Errorf("%w; the API server can't be read instead: %s", o.noEtcd, err.Error())
 	}
-	if !o.spec.NamesBackup() && o.spec.Archive.Location == "" && len(o.spec.Archive.Identities) == 0 {
+	further := "-v shows more"
+	o.spec.Agent = o.KubeconfigAgent()
+	switch {
+	case o.spec.NamesBackup(), o.spec.Archive.Location != "", len(o.spec.Archive.Identities) > 0:
+	case o.spec.Agent.Records(ctx):
+		further = "to read its recording too, add --identity FILE"
+	default:
+		o.spec.Agent = nil
 		o.WithoutEtcd()
 	}
-	o.Warn(warning.Note(warning.Detour, "%s, so the API server is read instead%s; -v shows more", o.whyNoEtcd, o.limits()))
+	o.Warn(warning.Note(warning.Detour, "%s, so the API server is read instead%s; %s", o.whyNoEtcd, o.limits(), further))
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -117,6 +118,32 @@ func AgentsEtcd(c discover.Cluster) agent.Etcd {
 	return e
 }
 
+// withApps adds the API group of DaemonSets to a client.
+type withApps struct {
+	connect.Client
+	apps appsclient.AppsV1Interface
+}
+
+func (c withApps) AppsV1() appsclient.AppsV1Interface { return c.apps }
+
+// Installer returns the way to the agents of a cluster, without its nodes.
+func Installer(k *connect.Kubernetes) agent.Installer {
+	dial := func(ctx context.Context, namespace, pod string, port int) (net.Conn, error) {
+		conn, err := k.DialPod(ctx, namespace, pod, port)
+		if errors.Is(err, tunnel.ErrForbidden) {
+			err = errors.New("the right to create pods/portforward is missing")
+		}
+		return conn, err
+	}
+	return agent.Installer{Client: withApps{k.Client, k.Apps}, Roles: k.Roles, Dial: dial}
+}
+
+// AskRecorders returns the state of a cluster's recordings, at least one.
+func AskRecorders(ctx context.Context, k *connect.Kubernetes, timeout time.Duration) []agent.Backup {
+	installer := Installer(k)
+	return installer.AskRecorders(ctx, timeout)
+}
+
 // AskAgents returns the state of an etcd's continuous backups, at least one.
 func AskAgents(ctx context.Context, k *connect.Kubernetes, cluster discover.Cluster, timeout time.Duration) []agent.Backup {
 	listing, cancel := context.WithTimeout(ctx, timeout)
@@ -129,14 +156,7 @@ func AskAgents(ctx context.Context, k *connect.Kubernetes, cluster discover.Clus
 	case len(pods) == 0:
 		return e.WithoutPods(listing, k.Apps)
 	}
-	agents := agent.Ask(ctx, func(ctx context.Context, namespace, pod string, port int) (net.Conn, error) {
-		conn, err := k.DialPod(ctx, namespace, pod, port)
-		if errors.Is(err, tunnel.ErrForbidden) {
-			err = errors.New("the right to create pods/portforward is missing")
-		}
-		return conn, err
-	}, pods, timeout)
-	backups := agent.Judge(agents)
+	backups := agent.Judge(agent.Ask(ctx, Installer(k).Dial, pods, timeout))
 	finding, stop := context.WithTimeout(ctx, timeout)
 	defer stop()
 	for i := range backups {

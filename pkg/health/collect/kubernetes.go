@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -118,7 +117,7 @@ func countsOf(metrics health.Fact[*etcd.Metrics]) health.Fact[map[string]int64] 
 	}
 	counts := map[string]int64{}
 	metrics.Value.Each("apiserver_resource_objects", func(labels map[string]string, n float64) {
-		counts[strings.TrimSuffix(labels["resource"]+"."+labels["group"], ".")] = int64(n)
+		counts[resourceOf(labels)] = int64(n)
 	})
 	if len(counts) == 0 {
 		metrics.Value.Each("apiserver_storage_objects", func(labels map[string]string, n float64) {

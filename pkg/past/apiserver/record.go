@@ -44,14 +44,38 @@ func (e *ForbiddenError) Error() string {
 	return "you may not list and watch " + strings.Join(e.Types[:min(len(e.Types), few)], ", ") + more
 }
 
-// UnknownTypeError means that a type in [RecordOptions.LeaveOut] is not one of Kubernetes' own, and has no group. It is probably mistyped.
+// UnknownTypeError means that a name is probably mistyped.
 type UnknownTypeError struct{ Type string }
 
 func (e *UnknownTypeError) Error() string {
 	return fmt.Sprintf("the API server has no type %q", e.Type)
 }
 
-// OpenRecorder checks that the types can be read. Errors are [*ForbiddenError], [*UnknownTypeError] and the API server's.
+// TypeNames returns the names with their groups, for names as in [RecordOptions.LeaveOut]. Errors are [*UnknownTypeError] and the API server's.
+func TypeNames(ctx context.Context, config *rest.Config, given []string) (names []string, err error) {
+	s, err := newSource(config, Options{OneState: true})
+	if err != nil {
+		return nil, err
+	}
+	all, _, err := s.discover(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range given {
+		name, before := strings.TrimSpace(name), len(names)
+		for _, t := range all {
+			if t.isNamed(name) {
+				names = append(names, t.resource.GroupResource().String())
+			}
+		}
+		if len(names) == before {
+			return nil, &UnknownTypeError{name}
+		}
+	}
+	return names, nil
+}
+
+// OpenRecorder checks that the types can be read. Errors are [*ForbiddenError] and the API server's.
 func OpenRecorder(ctx context.Context, config *rest.Config, o RecordOptions) (*Recorder, error) {
 	config = rest.CopyConfig(config)
 	config.Timeout, config.WarningHandler = 0, rest.NoWarnings{} // watches last, and deprecated types are recorded too
@@ -69,11 +93,6 @@ func OpenRecorder(ctx context.Context, config *rest.Config, o RecordOptions) (*R
 	all, _, err := s.discover(ctx)
 	if err != nil {
 		return nil, err
-	}
-	for _, name := range o.LeaveOut {
-		if !strings.Contains(name, ".") && !slices.ContainsFunc(all, func(t *table) bool { return t.isNamed(name) }) {
-			return nil, &UnknownTypeError{name}
-		}
 	}
 	return r, r.checkRights(ctx, slices.DeleteFunc(all, func(t *table) bool { return !r.wants(t) || r.excludes(t) }))
 }

@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+	rbacclient "k8s.io/client-go/kubernetes/typed/rbac/v1"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/distro"
@@ -25,8 +26,9 @@ import (
 // Agent is the way to the backup agent of an etcd, if one is installed.
 type Agent struct {
 	Client  coreclient.CoreV1Interface
-	Apps    appsclient.DaemonSetsGetter
-	Context string // of the kubeconfig; may be empty
+	Apps    appsclient.AppsV1Interface
+	Roles   rbacclient.ClusterRoleBindingsGetter // nil if no recording is looked for
+	Context string                               // of the kubeconfig; may be empty
 	// Unrelated means that the command reaches its nodes without the kubeconfig, so they may be another cluster's.
 	Unrelated bool
 	Getenv    func(string) string // shows whether the user has a login of their own for the store
@@ -55,7 +57,7 @@ type installed struct {
 func (i *installed) candidate(from string) Candidate {
 	return Candidate{From: from, agent: i, KeyFileArchive: store.KeyFileArchive{
 		Location: agent.Flag(i.pod, "--archive"),
-		ID:       store.ArchiveID{Name: agent.Flag(i.pod, "--archive-name"), Etcd: agent.Flag(i.pod, "--archive-etcd")},
+		ID:       store.ArchiveID{Name: agent.Flag(i.pod, "--archive-name"), Etcd: agent.ArchiveEtcd(i.pod)},
 		CA:       []byte(agent.OptionsOf(i.meta, i.pod).StoreCA),
 	}}
 }
@@ -71,6 +73,11 @@ func (s Spec) agentArchive(ctx context.Context) (Candidate, error) {
 		where = fmt.Sprintf("context %q", to.Context)
 	}
 	found, err := to.find(ctx, s.Archive.etcdName())
+	if found == nil && fitsEtcd(store.RecordingFolder, s.Archive.etcdName()) {
+		if recorder := to.recorder(ctx, s.Archive.Name); recorder != nil {
+			found, err = recorder, nil
+		}
+	}
 	if errors.Is(err, errNoAgent) {
 		return Candidate{}, fmt.Errorf("%s %w", where, err)
 	}
@@ -121,6 +128,30 @@ func (to *Agent) find(ctx context.Context, etcdName string) (*installed, error) 
 		}
 	}
 	return nil, nil
+}
+
+// Records reports whether an agent is seen to record the cluster through the API server.
+func (to *Agent) Records(ctx context.Context) bool { return to.recorder(ctx, "") != nil }
+
+// recorder returns the agent that records into the archive of a name, or into any for "". It returns nil if none can be seen.
+func (to *Agent) recorder(ctx context.Context, name string) *installed {
+	if to == nil || to.Roles == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, to.Timeout)
+	defer cancel()
+	deployments, err := agent.Recorders(ctx, to.Roles, to.Apps)
+	if err != nil { // few users may read roles, and a key file names the archive too
+		to.Log.Info("can't look for a recording", "because", err)
+	}
+	for _, d := range deployments {
+		template := d.Spec.Template
+		if written := agent.Flag(template.Spec, "--archive-name"); written != "" && cmp.Or(name, written) == written {
+			template.Namespace = d.Namespace
+			return &installed{meta: template.ObjectMeta, pod: template.Spec}
+		}
+	}
+	return nil
 }
 
 // trouble ranks a pod: 0 if it is ready, 1 if not, and 2 if it is terminating.

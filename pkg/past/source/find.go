@@ -124,6 +124,9 @@ func (s Spec) choose(ctx context.Context) (Candidate, error) {
 		return s.agentOrNoted(written, noted)
 	case s.Etcd != nil && len(noted) > 0: // another cluster's objects must not get into this one
 		uid := s.Etcd.clusterUID(ctx, s.Prefix)
+		if uid == "" && s.APIServer != nil { // it may be open for one namespace only
+			uid = s.Agent.clusterUID(ctx)
+		}
 		noted = slices.DeleteFunc(noted, func(c Candidate) bool { return uid == "" || c.Cluster != uid })
 	case len(noted) > 1:
 		uid := s.Agent.clusterUID(asking)

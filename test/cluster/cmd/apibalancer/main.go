@@ -3,7 +3,7 @@
 // descriptor 3, a listener on the machine's own loopback: so the cluster can be
 // reached without a route to it.
 //
-//	apibalancer LAB-ADDRESS BACKEND...
+//	apibalancer LAB-ADDRESS[,LAB-ADDRESS] BACKEND...
 package main
 
 import (
@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/kubectl-etcd/kubectl-etcd/test/cluster/balancer"
@@ -38,9 +39,13 @@ func run(ctx context.Context, args []string) error {
 	if err := inherited.Close(); err != nil {
 		return err
 	}
-	inside, err := net.Listen("tcp", args[0])
-	if err != nil {
-		return fmt.Errorf("listen in the lab: %w", err)
+	listeners := []net.Listener{outside}
+	for address := range strings.SplitSeq(args[0], ",") {
+		inside, err := net.Listen("tcp", address)
+		if err != nil {
+			return fmt.Errorf("listen in the lab: %w", err)
+		}
+		listeners = append(listeners, inside)
 	}
-	return balancer.New(args[1:]).Serve(ctx, outside, inside)
+	return balancer.New(args[1:]).Serve(ctx, listeners...)
 }

@@ -73,6 +73,7 @@ func newUpCommand(o *options) *cobra.Command {
 	c.Flags().StringVar(&want.Version, "version", "", versionUsage)
 	c.Flags().IntVar(&want.Nodes, "nodes", 1, "control planes")
 	c.Flags().IntVar(&want.Workers, "workers", 0, "worker nodes, each with a pod")
+	c.Flags().BoolVar(&want.Hidden, "hidden", false, "show only the workers, as a managed cluster does")
 	c.Flags().BoolVar(&want.InMemory, "in-memory", false, "keep the members' data on tmpfs")
 	c.Flags().BoolVar(&want.Encrypted, "encrypted", false, "encrypt Secrets at rest")
 	c.Flags().BoolVar(&want.Events, "events", false, "keep Kubernetes' Events in an etcd of their own")
