@@ -32,6 +32,8 @@ type Actions struct {
 	Unread []string `json:"unread,omitempty"`
 	Gaps   []string `json:"gaps,omitempty"`
 
+	// LastHour means that an archive was read, and the user has not said from when. It may have older actions.
+	LastHour bool `json:"-"`
 	// Undo returns the command that takes back one of the actions, from the same source.
 	Undo func(id history.ActionID, flags ...string) command.Command `json:"-"`
 }
@@ -52,7 +54,7 @@ func ListActions(ctx context.Context, o Options) (_ *Actions, err error) {
 	if u.filter.Until > 0 {
 		list.To, list.End = min(u.filter.Until, l.To), l.TimeOf(u.filter.Until)
 	}
-	list.Begin = l.TimeOf(list.From)
+	list.Begin, list.LastHour = l.TimeOf(list.From), u.Spec.NamesArchive() && u.Since.IsZero()
 	if stretch.Cut || stretch.Gap {
 		u.User.Warn(warning.Shortfall("the archive lacks some changes of that period, so actions may be missing"))
 	}
@@ -78,6 +80,53 @@ func ListActions(ctx context.Context, o Options) (_ *Actions, err error) {
 	return list, nil
 }
 
+// ListActionsFurther is [ListActions]. If the user has named no period, and has given an archive's key, it reads that archive too.
+func ListActionsFurther(ctx context.Context, o Options) (*Actions, error) {
+	recent, err := ListActions(ctx, o)
+	if err != nil || !o.Since.IsZero() || !o.Until.IsZero() {
+		return recent, err
+	}
+	o.Spec.OnFallback = nil // the newest actions are still undone from the cluster
+	further, found, err := o.Spec.Further(ctx)
+	if !found {
+		return recent, err
+	}
+	o.Spec = further
+	older, err := ListActions(ctx, o)
+	if err != nil {
+		if ctx.Err() == nil && further.Unread(err) != nil {
+			o.User.Warn(warning.Shortfall("only the cluster's own history is shown, because the archive can't be read: %v", err))
+		}
+		return recent, ctx.Err()
+	}
+	if recent.From > older.To {
+		o.User.Warn(warning.Shortfall("revisions %d to %d are neither in the archive nor in the cluster's own history, so actions may be missing",
+			older.To+1, recent.From))
+	}
+	return older.continueWith(recent), nil
+}
+
+// continueWith adds to an archive's actions those of the cluster that it lacks, or has only in part.
+func (a *Actions) continueWith(recent *Actions) *Actions {
+	all := *a
+	outside := slices.DeleteFunc(slices.Clone(recent.Actions), func(action history.Action) bool { return a.From < action.Since && action.Until <= a.To })
+	all.Actions = slices.DeleteFunc(slices.Clone(a.Actions), func(part history.Action) bool {
+		return slices.ContainsFunc(outside, func(whole history.Action) bool {
+			return whole.Client == part.Client && whole.Since <= part.Since && part.Until <= whole.Until
+		})
+	})
+	all.Actions = append(all.Actions, outside...)
+	slices.SortStableFunc(all.Actions, func(x, y history.Action) int { return cmp.Compare(y.Since, x.Since) })
+	if recent.From < a.From { // the archive is younger than the cluster's own history
+		all.From, all.Begin = recent.From, recent.Begin
+	}
+	if recent.To > a.To {
+		all.To, all.End = recent.To, recent.End
+	}
+	all.Undo = recent.Undo // it falls back to the archive
+	return &all
+}
+
 // warnOfFailures reports a shortfall if the API server fails to list some types for another reason than our rights.
 func (e *Env) warnOfFailures() {
 	if e.APIServer == nil {
@@ -98,6 +147,9 @@ func (u *undeleter) planActions(ctx context.Context) (_ *planner.Plan, err error
 		since = u.Since.Time()
 	}
 	u.selected, err = u.deletions.Select(u.ID, u.filter, since)
+	if errors.Is(err, history.ErrNoAction) && u.readsAPIServer() && len(u.Spec.Archive.Identities) > 0 {
+		return nil, fmt.Errorf("%w: %w", err, past.ErrForgotten) // an archive has the changes that the API server has missed
+	}
 	if err != nil {
 		return nil, err
 	}

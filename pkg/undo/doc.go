@@ -3,7 +3,7 @@
 //
 // # The calls
 //
-//	history              ListActions
+//	history              ListActionsFurther
 //	undo                 Prepare, then Run
 //	undelete TYPE/NAME   Prepare, then Run
 //	undelete             List, and perhaps Deletions.PrepareNewest, then Run

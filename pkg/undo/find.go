@@ -63,6 +63,9 @@ func (u *undeleter) openLog(ctx context.Context, use func() error) (*source.Stre
 	stretch, err := u.openStretch(ctx, func(stretch *source.Stretch) error {
 		err := u.readLog(ctx, stretch)
 		if err == nil {
+			err = u.preferArchive(ctx, stretch)
+		}
+		if err == nil {
 			err = use()
 		}
 		return u.sinceWhen(ctx, err)
@@ -72,6 +75,19 @@ func (u *undeleter) openLog(ctx context.Context, use func() error) (*source.Stre
 	}
 	u.closeThen, u.fellBack = stretch.Close, !u.running && !named
 	return stretch, nil
+}
+
+// preferArchive returns [past.ErrForgotten] if the API server has only a part of the changes since the user's start, and the user's key
+// leads to an archive.
+func (u *undeleter) preferArchive(ctx context.Context, stretch *source.Stretch) error {
+	asked := u.Undoes && u.readsAPIServer() && stretch.First > 0 && len(u.Spec.Archive.Identities) > 0
+	if !asked || len(u.APIServer.Forgotten(stretch.First-1, u.namespacesAsked()...))+len(u.APIServer.Gaps(stretch.First-1)) == 0 {
+		return nil
+	}
+	if _, err := source.FindArchive(ctx, u.Spec); err != nil { // the result then names the gaps
+		return ctx.Err()
+	}
+	return fmt.Errorf("%w: the API server shows only a part of the changes since then", past.ErrForgotten)
 }
 
 // openStretch opens the history. A comparison and a search need only one moment, which may be in a base without changes.
@@ -264,7 +280,10 @@ func (u *undeleter) checkOverwritten(ctx context.Context, plan *planner.Plan) er
 	if !chosen || !single || !empty {
 		return nil
 	}
-	revision := u.beforeLastWrite(ctx, plan.Revision)
+	revision, err := u.beforeLastWrite(ctx, plan.Revision)
+	if err != nil {
+		return err
+	}
 	changed, err := wasOverwritten(ctx, u.then, u.Etcd, revision, u.Target.Key())
 	if err != nil || !changed {
 		return err
@@ -275,16 +294,16 @@ func (u *undeleter) checkOverwritten(ctx context.Context, plan *planner.Plan) er
 
 // beforeLastWrite returns the revision before the named object's present version, if the search of an archive has ended with that very
 // version. The user then probably means that write. Otherwise it returns the plan's revision.
-func (u *undeleter) beforeLastWrite(ctx context.Context, planned int64) int64 {
+func (u *undeleter) beforeLastWrite(ctx context.Context, planned int64) (int64, error) {
 	if !u.searches() || !u.Spec.NamesArchive() {
-		return planned
+		return planned, nil
 	}
-	archived, _ := past.Get(ctx, u.then, u.Target.Key(), planned) // the comparison that follows reports the errors
-	now, _ := past.Get(ctx, u.Etcd, u.Target.Key(), 0)
-	floor, _, _ := u.then.Bounds(ctx)
+	archived, archivedErr := past.Get(ctx, u.then, u.Target.Key(), planned)
+	now, nowErr := past.Get(ctx, u.Etcd, u.Target.Key(), 0)
+	floor, _, err := u.then.Bounds(ctx)
 	same := archived != nil && now != nil && archived.ModRevision == now.ModRevision
 	if !same || now.ModRevision <= floor {
-		return planned
+		return planned, cmp.Or(archivedErr, nowErr, err)
 	}
-	return now.ModRevision - 1
+	return now.ModRevision - 1, err
 }

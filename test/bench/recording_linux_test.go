@@ -15,7 +15,10 @@ import (
 
 	"filippo.io/age"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/test/controlplane"
 )
 
@@ -49,6 +52,27 @@ func benchRecording(b *testing.B, plugin string, count int) {
 	b.ReportMetric(ownTime, "s/backup")
 	b.ReportMetric(ownTime/getTime, "time/kubectl")
 	b.ReportMetric(ownCPU/getCPU, "server-CPU/kubectl")
+	laterTime, laterCPU := laterBackup(b, c)
+	b.ReportMetric(laterTime/getTime, "later-time/kubectl")
+	b.ReportMetric(laterCPU/getCPU, "later-server-CPU/kubectl")
+}
+
+// laterBackup returns the cost of a writer's second list of all objects. The program itself would wait five minutes for that.
+func laterBackup(b *testing.B, c *controlplane.ControlPlane) (seconds, serversCPU float64) {
+	config, err := clientcmd.BuildConfigFromFlags("", c.Kubeconfig)
+	failOn(b, err)
+	recorder, err := apiserver.OpenRecorder(b.Context(), config, apiserver.RecordOptions{})
+	failOn(b, err)
+	for range 2 {
+		head, err := recorder.Head(b.Context())
+		failOn(b, err)
+		began, before := time.Now(), apiServerCPU(b, c)
+		base, err := recorder.Base(b.Context(), segment.Progress{Revision: head, Time: began}, b.TempDir())
+		failOn(b, err)
+		seconds, serversCPU = time.Since(began).Seconds(), apiServerCPU(b, c)-before
+		failOn(b, base.Close())
+	}
+	return seconds, serversCPU
 }
 
 // putObjects writes objects of about 1 KB past the API server, which is faster. They are of types that no controller acts on.

@@ -154,7 +154,7 @@ func (o *installOptions) viewRecorder(s *render.Screen, p *agent.Plan) {
 	case slices.Contains(o.LeaveOut, "secrets"):
 		s.Fact("left out", strings.Join(o.LeaveOut, ", "))
 	default:
-		s.Fact("left out", strings.Join(o.LeaveOut, ", ")+"; --leave-out secrets adds those")
+		s.Fact("left out", strings.Join(o.LeaveOut, ", ")+"; Secrets are recorded")
 	}
 }
 

@@ -258,7 +258,7 @@ func RebuildSummary(b agent.Backup) string {
 func BackupLine(s *render.Screen, b agent.Backup) {
 	word, tone := BackupWord(b)
 	summary := BackupSummary(b)
-	if b.State != agent.Good {
+	if b.State != agent.Good && (!b.Recording || b.State != agent.None) {
 		summary = word + ": " + summary
 		if len(b.Reasons) > 0 {
 			summary += "; " + etcd.Shorten(errors.New(b.Reasons[0])) // agent status has all of it

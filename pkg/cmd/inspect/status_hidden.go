@@ -91,7 +91,7 @@ func (o *statusOptions) observeHidden(ctx context.Context, k *connect.Kubernetes
 func viewHidden(s *render.Screen, c clusterStatus) {
 	h := c.Hidden
 	if h.Size > 0 {
-		s.Fact("database", sizeText(h.Size, h.Quota))
+		s.Finding(render.Plain, "database", sizeText(h.Size, h.Quota))
 	}
 	for _, b := range h.Recordings {
 		cli.BackupLine(s, b)

@@ -77,6 +77,8 @@ func (o *objectOptions) spare(member past.Live, shown bool) *source.Spared {
 // backupFlags returns the flags with which another command reads the same snapshot or archive.
 func (o *objectOptions) backupFlags(spec source.Spec) []string {
 	switch {
+	case spec.Archive.NeedsAgent():
+		return spec.Archive.AsGiven().Args()
 	case spec.NamesArchive():
 		return spec.Archive.Args()
 	case o.file != "":

@@ -30,7 +30,7 @@ func (o *historyOptions) listActions(ctx context.Context, cluster *connect.Clust
 	if err != nil {
 		return err
 	}
-	list, err := undo.ListActions(ctx, undo.Options{Env: env, Selection: undo.Selection{
+	list, err := undo.ListActionsFurther(ctx, undo.Options{Env: env, Selection: undo.Selection{
 		Target: target, Namespace: o.namespace, Since: undo.When{Moment: o.moment, Typed: o.since}, Until: undo.When{Moment: o.last, Typed: o.until},
 	}})
 	if err != nil {
@@ -59,6 +59,9 @@ func viewActions(s *render.Screen, list *undo.Actions, flags command.Flags) {
 	}
 	if len(list.Gaps) > 0 {
 		s.Finding(render.Dim, "", undo.DescribeGaps(list.Gaps))
+	}
+	if list.LastHour {
+		s.Finding(render.Dim, "", "to look further back, add for example --since 24h")
 	}
 	read := "between " + momentText(s, list.Begin, list.From) + " and " + momentText(s, list.End, list.To)
 	if len(list.Actions) == 0 {

@@ -154,7 +154,7 @@ func (o *undoOptions) run(ctx context.Context, cluster *connect.Cluster, target 
 
 // choose lets the user pick one of the actions, and sets its ID. It shows the empty list if there is none.
 func (o *undoOptions) choose(ctx context.Context, options undo.Options) error {
-	list, err := undo.ListActions(ctx, options)
+	list, err := undo.ListActionsFurther(ctx, options)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,9 @@ import (
 
 var errInexact = errors.New("this API server can't show an earlier state")
 
-func (t *table) pageSize() int64 { return registry.PageSize(t.resource.GroupResource()) }
+func (t *table) pageSize() int64 {
+	return cmp.Or(t.knownPage, registry.PageSize(t.resource.GroupResource()))
+}
 
 // objectsPerLook is how many listed objects cost as much as one more request.
 func (t *table) objectsPerLook() int { return max(int(t.pageSize())/10, 5) }

@@ -30,6 +30,7 @@ type Recorder struct {
 	options RecordOptions
 	source  *Source
 	server  []byte // identifies the cluster if its namespace kube-system can't be read
+	sizes   seenSizes
 }
 
 // ForbiddenError means that the user may not list some types, although the whole cluster is to be recorded.

@@ -42,7 +42,7 @@ func (r *Recorder) fill(ctx context.Context, b *Base, at segment.Progress) error
 		return err
 	}
 	for _, t := range tables { // one at a time, which spares the API server and our memory
-		err := b.addType(ctx, t)
+		err := b.addType(ctx, t, &r.sizes)
 		failure, own := errors.AsType[*past.UnreadError](err)
 		switch {
 		case own && apierrors.IsNotFound(failure): // its definition has just gone
@@ -67,10 +67,12 @@ func (r *Recorder) fill(ctx context.Context, b *Base, at segment.Progress) error
 }
 
 // addType adds all objects of a type, or none.
-func (b *Base) addType(ctx context.Context, t *table) (full error) {
+func (b *Base) addType(ctx context.Context, t *table, sizes *seenSizes) (full error) {
 	before := b.builder.Len()
+	t.knownPage = sizes.beginList(t.folder)
 	err := t.list(ctx, t.scope, int64(b.revision), true, t.pageSize(), func(page listing) bool {
 		for _, s := range page.objects {
+			sizes.add(t.folder, s.value)
 			full = errors.Join(full, b.add(recorded{key: s.key, value: s.value}, min(segment.Revision(s.revision), b.revision)))
 		}
 		return full == nil
@@ -78,6 +80,9 @@ func (b *Base) addType(ctx context.Context, t *table) (full error) {
 	if err != nil {
 		b.builder.Truncate(before)
 		return err
+	}
+	if full == nil {
+		sizes.endList(t.folder)
 	}
 	return full
 }

@@ -211,7 +211,7 @@ func (c *recording) discover(ctx context.Context) error {
 }
 
 func (c *recording) start(ctx context.Context, f *follower, t *table) {
-	f.table, f.out, f.done = t, c.entries, make(chan struct{})
+	f.table, f.out, f.sizes, f.done = t, c.entries, &c.sizes, make(chan struct{})
 	f.gap = func(name string) { c.sendCoverage(ctx, nil, name) }
 	f.trouble.Store(&trouble{since: time.Now()})
 	running, cancel := context.WithCancel(ctx)

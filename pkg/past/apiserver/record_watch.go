@@ -29,8 +29,9 @@ const (
 // follower reads the changes of one type. It keeps the identity of each object, to find what differs if it has missed some.
 type follower struct {
 	*table
-	out chan<- recorded
-	gap func(name string) // is called before differences that a list has shown
+	out   chan<- recorded
+	sizes *seenSizes
+	gap   func(name string) // is called before differences that a list has shown
 
 	position int64                 // all changes up to this revision were sent
 	objects  map[string]knownState // by key; nil before the first list
@@ -190,6 +191,7 @@ func (f *follower) take(ctx context.Context, event watch.Event) error {
 // send passes on a change, and notes the object's new state.
 func (f *follower) send(ctx context.Context, e recorded, state knownState) error {
 	e.arrived = time.Now()
+	f.sizes.add(f.folder, e.value)
 	select {
 	case f.out <- e:
 	case <-ctx.Done():

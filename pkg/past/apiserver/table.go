@@ -45,6 +45,8 @@ type table struct {
 	journal *journal   // nil unless the type is followed
 	bytes   int64      // of the values in the journal
 	looks   int        // the lists that gaps have needed
+
+	knownPage int64 // a size for pages that is known to be safe; 0 if there is none
 }
 
 // scope is a part of a type. An empty field stands for all.

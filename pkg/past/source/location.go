@@ -57,6 +57,9 @@ func (a Archive) Found() bool { return a.given != nil }
 // FromAgent reports whether the cluster's agent has named the location, and not a key file or the user.
 func (a Archive) FromAgent() bool { return a.fromAgent }
 
+// NeedsAgent reports whether the store's keys are the agent's. A command that names the location would lack them.
+func (a Archive) NeedsAgent() bool { return a.fromAgent && a.access.Env != nil }
+
 // AsGiven returns a without what [FindArchive] has added.
 func (a Archive) AsGiven() Archive {
 	if a.given == nil {
