@@ -105,6 +105,10 @@ func recorderPod(o Options) corev1.PodTemplateSpec {
 			ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Port: intstr.FromInt(port), Path: ReadyPath}},
 			PeriodSeconds: 3, TimeoutSeconds: 3, FailureThreshold: 5,
 		},
+		LivenessProbe: &corev1.Probe{ // some policies demand one
+			ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Port: intstr.FromInt(port), Path: LivePath}},
+			PeriodSeconds: 20, TimeoutSeconds: 10, FailureThreshold: 15,
+		},
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 	}
 	addLogin(&c, o)

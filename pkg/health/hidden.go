@@ -17,7 +17,7 @@ func HiddenVerdict(summary string, size, quota int64) Verdict {
 	v := Verdict{Level: etcd.LevelUnmeasured, State: etcd.Unknown, Summary: summary}
 	if quota > 0 && 100*size >= nearlyFull*quota {
 		v.Level = etcd.LevelWarning
-		v.Reasons = []string{fmt.Sprintf("the database has %s of the provider's usual limit, at which it refuses writes", render.Percent(size, quota))}
+		v.Reasons = []string{fmt.Sprintf("the database's file has %s of the provider's usual limit, including its free pages", render.Percent(size, quota))}
 		v.Fix = command.Textf("see what fills it: %s", command.New(command.Kubernetes, "top"))
 	}
 	return v

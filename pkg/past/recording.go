@@ -37,7 +37,7 @@ type LeftOut struct {
 	Type       string `json:"type"` // as kubectl accepts it
 	Keys       string `json:"keys"` // what its keys begin with
 	Namespaced bool   `json:"namespaced,omitempty"`
-	// Elsewhere means that another server stores it. No backup of etcd has it either.
+	// Elsewhere means that an aggregated API server has it.
 	Elsewhere bool `json:"elsewhere,omitempty"`
 	// Failure is empty if the type is left out on purpose, or for a reason that lasts.
 	Failure string `json:"failure,omitempty"`

@@ -81,15 +81,20 @@ func (u *undeleter) noteHidden(ctx context.Context, plan *planner.Plan) error {
 			unread = append(unread, failure.Type)
 		}
 	}
-	var failed []string
+	var failed, elsewhere []string
 	for _, failure := range u.APIServer.Unread() {
+		_, group, _ := strings.Cut(failure.Type, ".")
+		if failure.Namespaced && apiserver.IsElsewhere(failure) && registry.IsCustomGroup(group) {
+			elsewhere = append(elsewhere, failure.Type)
+		}
 		contained := failure.Namespaced && plan.Target.Has(planner.NamespaceType) && !apiserver.IsElsewhere(failure)
 		if plan.Target.Defines(failure.Type) || contained {
 			unread = append(unread, failure.Type)
-		} else if !isLasting(failure) {
+		} else if !isLasting(failure) || apiserver.IsPartitioned(failure) {
 			failed = append(failed, failure.Type)
 		}
 	}
+	noteAggregated(plan, elsewhere)
 	if len(failed) > 0 && plan.Unread != nil { // the user has asked for all of a period
 		unread = append(unread, failed...)
 	} else if len(failed) > 0 {
@@ -112,9 +117,16 @@ func (u *undeleter) noteHidden(ctx context.Context, plan *planner.Plan) error {
 	return err
 }
 
+// noteAggregated lets the plan for a namespace name the types of other API servers. Many of those only show objects of other types.
+func noteAggregated(plan *planner.Plan, types []string) {
+	if len(types) > 0 && plan.Target.Has(planner.NamespaceType) {
+		plan.Notes = append(plan.Notes, planner.Note{Text: "an aggregated API server has " + SomeTypes(types) + ", so those don't come back"})
+	}
+}
+
 // isLasting reports whether a type is unread for a reason that another try doesn't change.
 func isLasting(unread *past.UnreadError) bool {
-	return apierrors.IsForbidden(unread) || apiserver.IsElsewhere(unread)
+	return apierrors.IsForbidden(unread) || apiserver.IsElsewhere(unread) || apiserver.IsPartitioned(unread)
 }
 
 // readsAPIServer reports whether the API server is the past, and not only the present.

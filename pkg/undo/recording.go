@@ -75,6 +75,15 @@ func (u *undeleter) noteRecording(plan *planner.Plan) {
 	if lacking := u.recorded.Unread(true); len(lacking) > 0 && plan.Target.Has(planner.NamespaceType) {
 		u.User.Warn(warning.Shortfall("objects of these types may be missing, because they were not recorded: %s", strings.Join(lacking, ", ")))
 	}
+	var elsewhere []string
+	for _, l := range u.recorded.LeftOut {
+		if l.Elsewhere && l.Namespaced {
+			elsewhere = append(elsewhere, l.Type)
+		}
+	}
+	if u.APIServer == nil { // or else that names them
+		noteAggregated(plan, elsewhere)
+	}
 	if gaps := u.recordedGaps(); len(gaps) > 0 && u.Several && u.ID == "" {
 		plan.Notes = append(plan.Notes, planner.Note{Text: DescribeGaps(gaps)})
 	}

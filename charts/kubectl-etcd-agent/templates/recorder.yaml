@@ -106,6 +106,11 @@ spec:
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 5
+          livenessProbe:
+            httpGet: {port: {{ int $v.agentPort }}, path: /livez}
+            periodSeconds: 20
+            timeoutSeconds: 10
+            failureThreshold: 15
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
             - {name: scratch, mountPath: /scratch}

@@ -73,7 +73,7 @@ func (s *Single) recorderReport(self agent.Report) agent.Report {
 }
 
 // Handler serves the pages of a recorder. self has its Pod, Node, Version and Archive. The kubelet comes through the pod's network,
-// so anyone may ask whether it is ready. The other pages are only for the loopback address, at which a port-forward arrives.
+// so anyone may ask whether it is ready and alive. The other pages are only for the loopback address, at which a port-forward arrives.
 func (s *Single) Handler(self agent.Report) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+agent.ReportPath, func(w http.ResponseWriter, _ *http.Request) { answer(w, s.recorderReport(self), nil) })
@@ -86,6 +86,8 @@ func (s *Single) Handler(self agent.Report) http.Handler {
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		switch from, _ := netip.ParseAddrPort(request.RemoteAddr); {
+		case request.URL.Path == agent.LivePath:
+			s.report() // it returns unless the writer hangs with the lock
 		case request.URL.Path != agent.ReadyPath && from.Addr().IsLoopback():
 			mux.ServeHTTP(w, request)
 		case request.URL.Path != agent.ReadyPath:

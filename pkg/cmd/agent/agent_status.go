@@ -98,6 +98,8 @@ func (o *agentStatusOptions) run(ctx context.Context) error {
 	}
 	recordings := collect.AskRecorders(ctx, k, o.Timeout)
 	switch installed := recordings[0].Name != ""; {
+	case hidden && recordings[0].State == agent.None:
+		return cli.WithLastHint(unfound, cli.BackupFix(recordings[0]))
 	case hidden && !installed && !cli.IsHidden(unfound):
 		return unfound
 	case hidden && o.prove:

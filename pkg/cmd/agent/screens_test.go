@@ -149,7 +149,7 @@ func TestUninstallScreens(t *testing.T) {
 	plan := agent.Removal{Namespace: "kube-system", Program: "/var/lib/kubectl-etcd", Objects: []string{
 		"daemonset/" + agentName, "secret/" + agentName + "-store", "secret/" + agent.SignSecret(agentName),
 	}}
-	clitest.Screen(t, "agent-uninstall-plan", func(s *render.Screen) { viewRemoval(s, "main", plan) })
+	clitest.Screen(t, "agent-uninstall-plan", func(s *render.Screen) { viewRemoval(s, new(agentOptions).work(discover.Cluster{Name: "main"}), plan) })
 	clitest.Screen(t, "agent-uninstall", func(s *render.Screen) { viewRemoved(s, plan) })
 	plan.Left = []string{"node node2 is not ready, so its agent and the program may still be there"}
 	clitest.Screen(t, "agent-uninstall-incomplete", func(s *render.Screen) { viewRemoved(s, plan) })

@@ -28,6 +28,7 @@ type hiddenStatus struct {
 	Recordings []agent.Backup `json:"recordings"`
 
 	instead command.Text // another way to etcd
+	lately  command.Text // what works without a recording
 }
 
 // hiddenBy returns why an etcd is hidden, or nil if that is not why it can't be opened.
@@ -57,7 +58,7 @@ func (o *statusOptions) runHidden(ctx context.Context, missing *discover.NotFoun
 }
 
 func (o *statusOptions) observeHidden(ctx context.Context, k *connect.Kubernetes, missing *discover.NotFoundError) clusterStatus {
-	h := &hiddenStatus{}
+	h := &hiddenStatus{lately: command.Textf("see what was deleted in the last minutes: %s", command.New(command.Kubernetes, "undelete")).With(o.HintFlags)}
 	var asking sync.WaitGroup
 	asking.Go(func() { h.Recordings = collect.AskRecorders(ctx, k, o.Timeout) })
 	storage := collect.HiddenStorage(ctx, k, missing.Provider, max(o.Timeout, connect.APITimeout))
@@ -107,6 +108,9 @@ func viewHidden(s *render.Screen, c clusterStatus) {
 		s.Item(reason, render.Plain)
 	}
 	cli.ViewFix(s, c.Verdict.Fix)
+	if h.Recordings[0].Name == "" {
+		s.Next("After an accident", h.lately.String())
+	}
 	s.Next("For undo", c.backupFix.String())
 	s.Next("For the database", h.instead.String())
 }

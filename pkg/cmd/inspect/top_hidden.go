@@ -55,6 +55,7 @@ func viewEstimate(s *render.Screen, r result) {
 		s.Result(render.Good, "enough room", sizeText(d.Size, d.Quota))
 	default:
 		s.Result(render.Warn, "attention", sizeText(d.Size, d.Quota))
+		s.Note("the file includes history and free pages, and stays as large after a cleanup", render.Dim)
 		if len(r.Rows) > 0 {
 			s.Next(toShrink, "delete what you don't need of these: kubectl get --all-namespaces "+command.Quote(r.Rows[0].Resource))
 		}

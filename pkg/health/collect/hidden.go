@@ -30,6 +30,9 @@ func HiddenStorage(ctx context.Context, k *connect.Kubernetes, provider string, 
 	counts := countsOf(metrics)
 	s := Storage{top.Measured{Quota: usualQuotas[provider], Objects: counts.Value, Bytes: map[string]int64{}}, counts.Reason}
 	metrics.Value.Each("apiserver_storage_size_bytes", func(_ map[string]string, n float64) { s.Size = max(s.Size, int64(n)) })
+	if s.Size > s.Quota+s.Quota/10 { // this cluster has a higher limit, as the larger tiers of EKS do
+		s.Quota = 0
+	}
 	metrics.Value.Each("apiserver_resource_size_estimate_bytes", func(labels map[string]string, n float64) { s.Bytes[resourceOf(labels)] = int64(n) })
 	return health.Known(s)
 }

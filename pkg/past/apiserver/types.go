@@ -24,6 +24,13 @@ var errElsewhere = errors.New("they are stored elsewhere, by an aggregated API s
 // IsElsewhere reports whether a type is not read because another etcd or API server has it.
 func IsElsewhere(unread *past.UnreadError) bool { return errors.Is(unread, errElsewhere) }
 
+// errPartitioned is the cause for one of Kubernetes' own types that has an etcd to itself, as in the largest clusters of some providers.
+// Unlike Events and an aggregated API server's types, nobody expects these to be missing.
+var errPartitioned = errors.New("they are stored in an etcd of their own, whose revisions can't be brought into one order with the others")
+
+// IsPartitioned reports whether a type is not read because the cluster has a separate etcd for it.
+func IsPartitioned(unread *past.UnreadError) bool { return errors.Is(unread, errPartitioned) }
+
 // typesOf begins the name of a group that doesn't say which types it has.
 const typesOf = "the types of "
 
@@ -175,19 +182,27 @@ func (s *Source) probeAll(ctx context.Context, tables []*table) error {
 	if len(tables) == 0 {
 		return nil
 	}
-	err = each(ctx, tables, func(ctx context.Context, t *table) error {
-		return t.probe(ctx, !s.options.OneState && (!t.transient() || t.scope.name != ""))
-	})
-	if err != nil {
-		return err
-	}
-	after, err := s.reference.revision(ctx, 0)
-	if err != nil {
-		return err
+	for range 2 { // kine may answer an empty list with a revision that is a moment old
+		err = each(ctx, tables, func(ctx context.Context, t *table) error {
+			return t.probe(ctx, !s.options.OneState && (!t.transient() || t.scope.name != ""))
+		})
+		if err != nil {
+			return err
+		}
+		after, err := s.reference.revision(ctx, 0)
+		if err != nil {
+			return err
+		}
+		tables = slices.DeleteFunc(slices.Clone(tables), func(t *table) bool { return t.omitted.Load() || before <= t.probed && t.probed <= after })
+		if len(tables) == 0 {
+			return nil
+		}
 	}
 	for _, t := range tables {
-		if !t.omitted.Load() && (t.probed < before || t.probed > after) {
+		if t.custom() || t.transient() {
 			t.leaveOut(errElsewhere)
+		} else {
+			t.leaveOut(errPartitioned)
 		}
 	}
 	return nil
