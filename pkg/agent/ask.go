@@ -83,12 +83,27 @@ func ask(ctx context.Context, dial Dial, pod corev1.Pod) Agent {
 		}
 		err = cmp.Or(err, fmt.Errorf("its port %d belongs to pod %s", a.port, r.Pod))
 	}
-	if nodeIsGone(pod) {
+	refused := strings.Contains(err.Error(), "connection refused") // the kubelet gives only the text
+	switch {
+	case nodeIsGone(pod):
 		a.Down = "its node is not ready"
-	} else {
+	case refused && lastEnd(pod) != "":
+		a.Down = lastEnd(pod)
+	default:
 		a.Silent = withoutTunnel(err)
 	}
 	return a
+}
+
+// lastEnd says why the container of a pod that is not ready has ended before, or returns "". Its kubelet may not know yet that it
+// has done so again.
+func lastEnd(pod corev1.Pod) string {
+	for _, status := range pod.Status.ContainerStatuses {
+		if ended := status.LastTerminationState.Terminated; ended != nil && !status.Ready {
+			return "it has ended: " + cmp.Or(firstError(ended.Message), ended.Reason)
+		}
+	}
+	return ""
 }
 
 // withoutTunnel returns the cause of an error. The way to the agent's pod would say nothing new.

@@ -37,6 +37,8 @@ type Backup struct {
 	State State `json:"state"`
 	// Recording means that the agent records through the API server. That is for undo, and no backup of etcd.
 	Recording bool `json:"recording,omitempty"`
+	// Removed means that only the role of a recorder is left.
+	Removed bool `json:"removed,omitempty"`
 	// Namespace and Name are those of the agents' DaemonSet, or of a recorder's Deployment.
 	Namespace string `json:"namespace,omitempty"`
 	Name      string `json:"name,omitempty"`

@@ -56,7 +56,7 @@ func (in *Installer) AskRecorders(ctx context.Context, timeout time.Duration) (b
 
 func (in *Installer) askRecorder(ctx context.Context, d *appsv1.Deployment, timeout time.Duration) Backup {
 	if d.Spec.Selector == nil {
-		return Backup{State: Stopped, Reasons: []string{"its Deployment is gone"}}
+		return Backup{State: Stopped, Removed: true, Reasons: []string{"its Deployment is gone"}}
 	}
 	pods, err := in.podsOf(ctx, podsOfDeployment(d))
 	if err != nil {

@@ -21,7 +21,8 @@ var (
 	// ErrNotStarted means that a new agent doesn't get ready. Agents that it has not replaced yet keep running.
 	ErrNotStarted = hint.New("the agent doesn't get ready", hint.Plain.Say("see each agent: %s", hint.SeeAgents))
 
-	errNotPulled = fmt.Errorf("%w, because its image can't be pulled", ErrNotStarted)
+	// ErrNotPulled is one of its causes.
+	ErrNotPulled = fmt.Errorf("%w, because its image can't be pulled", ErrNotStarted)
 )
 
 const (
@@ -161,7 +162,7 @@ func (r *rollout) see(states []nodeState, now time.Time) (next nodeState, waits 
 	switch {
 	case !waits:
 	case next.stage == notPulled:
-		err = fmt.Errorf("%w%s: %s", errNotPulled, onNode(next.node), next.why)
+		err = fmt.Errorf("%w%s: %s", ErrNotPulled, onNode(next.node), next.why)
 	case next.stage == failing && now.Sub(r.failing[next.node]) > failLimit, now.Sub(r.moved) > startLimit:
 		err = fmt.Errorf("%w%s: %s", ErrNotStarted, onNode(next.node), next.why)
 	}

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/input"
@@ -64,7 +65,8 @@ func (in *Installer) TryStore(ctx context.Context, r StoreRequest) (s Store, err
 	}
 	if name := r.Options.ServiceAccount; name != "" {
 		if _, err := in.Client.CoreV1().ServiceAccounts(r.Options.Namespace).Get(ctx, name, metav1.GetOptions{}); apierrors.IsNotFound(err) {
-			return s, fmt.Errorf("in namespace %s: %w", r.Options.Namespace, err)
+			return s, command.WithHint(fmt.Errorf("in namespace %s: %w", r.Options.Namespace, err),
+				"create it there, give it access to the bucket, and run this again: %s", rerun.Same())
 		}
 	}
 	login, err := in.login(ctx, r, &s)

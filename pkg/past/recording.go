@@ -3,7 +3,9 @@ package past
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -65,6 +67,39 @@ func (c *Coverage) Unread(ofNamespace bool) (types []string) {
 		}
 	}
 	return types
+}
+
+// Strict returns a source that fails with an [UnreadError] for what the recording lacks, where s would show that there is nothing.
+func (c *Coverage) Strict(s Source) Source {
+	if c == nil {
+		return s
+	}
+	return strict{s, c}
+}
+
+type strict struct {
+	Source
+	coverage *Coverage
+}
+
+var errNotRecorded = errors.New("they were not recorded")
+
+// Range implements [Source].
+func (s strict) Range(ctx context.Context, span Span, revision int64) iter.Seq2[KeyValue, error] {
+	return func(yield func(KeyValue, error) bool) {
+		found := false
+		for kv, err := range s.Source.Range(ctx, span, revision) {
+			found = true
+			if !yield(kv, err) {
+				return
+			}
+		}
+		// The coverage is that of all revisions. A type that has objects was recorded at this one.
+		i := slices.IndexFunc(s.coverage.LeftOut, func(l LeftOut) bool { return strings.HasPrefix(span.From, l.Keys) })
+		if i >= 0 && !found {
+			yield(KeyValue{}, &UnreadError{Type: s.coverage.LeftOut[i].Type, Namespaced: s.coverage.LeftOut[i].Namespaced, Err: errNotRecorded})
+		}
+	}
 }
 
 // ReadCoverage returns what all revisions of a source have, with the gaps from a revision on. It is nil unless that is a recording.

@@ -32,4 +32,6 @@ type Recorded struct {
 	// LeftOut are not recorded on purpose, or for a reason that lasts. Failed should have been recorded.
 	LeftOut []string `json:"leftOut,omitempty"`
 	Failed  []string `json:"failed,omitempty"`
+	// Excluded is what the writer was told to leave out.
+	Excluded []string `json:"excluded,omitempty"`
 }

@@ -55,7 +55,9 @@ func ListActions(ctx context.Context, o Options) (_ *Actions, err error) {
 		list.To, list.End = min(u.filter.Until, l.To), l.TimeOf(u.filter.Until)
 	}
 	list.Begin, list.LastHour = l.TimeOf(list.From), u.Spec.NamesArchive() && u.Since.IsZero()
-	if stretch.Cut || stretch.Gap {
+	if stretch.Cut && !stretch.Gap && !list.Begin.IsZero() {
+		u.User.Warn(warning.Shortfall("the archive has the changes only from %s on, so earlier actions are missing", stamp(list.Begin)))
+	} else if stretch.Cut || stretch.Gap {
 		u.User.Warn(warning.Shortfall("the archive lacks some changes of that period, so actions may be missing"))
 	}
 	var flags []string
@@ -194,8 +196,12 @@ func (u *undeleter) noteActions(plan *planner.Plan) {
 		}
 	}
 	if u.ID == "" && u.endsEarly() {
+		later := []string{"--since", strconv.FormatInt(u.deletions.To+1, 10)}
+		if u.Namespace != "" {
+			later = append(later, "-n", u.Namespace)
+		}
 		u.User.Warn(warning.Shortfall("the backup ends at revision %d, so later actions are not included; undo those first: %s", u.deletions.To,
-			u.withEtcd("undo", "--since", strconv.FormatInt(u.deletions.To+1, 10))))
+			u.withEtcd("undo", later...)))
 	}
 	if u.selected.Cut {
 		u.User.Warn(warning.Shortfall("the history begins just before this, so the first part of the action may be missing; an archive has it"))
@@ -231,7 +237,8 @@ func (u *undeleter) whereToLook() []command.Text {
 		}
 	}
 	if u.Spec.NamesBackup() {
-		hints = append(hints, command.Textf("the cluster itself has the actions since the end of the backup: %s", u.withEtcd("history")))
+		hints = append(hints, command.Textf("the cluster itself has the actions since the end of the backup: %s", u.withEtcd("history")),
+			command.Textf("if it has forgotten them, see what the backup has and the cluster lacks: %s", u.withSource("undelete")))
 	}
 	return hints
 }

@@ -169,6 +169,9 @@ func (r *reversion) readFrom(ctx context.Context, earlier *source.State) error {
 	if err != nil {
 		return err
 	}
+	if kv == nil && !earlier.Coverage.Has(r.Target.Key()) {
+		return fmt.Errorf("%s was not recorded at %s", r.name(), r.moment())
+	}
 	if kv == nil {
 		return fmt.Errorf("%s did not exist at %s: choose a later time with --at", r.name(), r.moment())
 	}

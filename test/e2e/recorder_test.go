@@ -26,6 +26,8 @@ const (
 // shopBefore and shopAfter are two versions of an application. Applying the second with --prune changes, deletes and creates objects.
 const (
 	shopBefore = `
+{apiVersion: example.com/v1, kind: Thing, metadata: {name: one, labels: {app: shop}}, spec: {size: 1}}
+---
 {apiVersion: v1, kind: ConfigMap, metadata: {name: prices, labels: {app: shop}}, data: {tea: "3", cake: "4"}}
 ---
 {apiVersion: v1, kind: Secret, metadata: {name: payment, labels: {app: shop}}, stringData: {token: only-copy}}
@@ -38,6 +40,12 @@ const (
 {apiVersion: v1, kind: ConfigMap, metadata: {name: stray, labels: {app: shop}}}
 `
 )
+
+// twoVersions prefers another version than the one that it stores.
+const twoVersions = `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: things.example.com},
+  spec: {group: example.com, scope: Namespaced, names: {kind: Thing, plural: things}, versions: [
+    {name: v1, served: true, storage: true, schema: &any {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}},
+    {name: v2, served: true, storage: false, schema: *any}]}}`
 
 // TestRecorder is a day on a cluster whose etcd is hidden: the agent is installed, an accident happens, much else follows, and the
 // accident is undone long after the API server has forgotten it.
@@ -53,6 +61,8 @@ func TestRecorder(t *testing.T) {
 	})
 	kubectl(t, "create", "namespace", "shop")
 	kubectl(t, "create", "namespace", "busy")
+	kubectl(t, "apply", "-f", tempManifest(t, twoVersions))
+	kubectl(t, "wait", "--for=condition=Established", "crd/things.example.com")
 	applyShop(t, shopBefore)
 
 	o.expect("status", 0, "EKS hides its etcd", "database", "--through-api")
@@ -64,7 +74,8 @@ func TestRecorder(t *testing.T) {
 	o.expect(installRecorder+" --yes", 0, "can read every Secret", "--leave-out", "no backup of etcd")
 
 	want := dumpShop(t)
-	applyShop(t, shopAfter, "--prune", "-l", "app=shop")
+	applyShop(t, shopAfter, "--prune", "-l", "app=shop", "--prune-allowlist=core/v1/Secret", "--prune-allowlist=core/v1/Service",
+		"--prune-allowlist=example.com/v1/Thing")
 	o.spendADay()
 
 	var actions struct{ Actions []struct{ ID string } }
@@ -88,7 +99,11 @@ func TestRecorder(t *testing.T) {
 	kubectl(t, "scale", "deployment", "-n", "kubectl-etcd", "--all", "--replicas=0")
 	o.awaitRecording("stopped")
 	o.expect("status --fail-on warning", 3, "the recording is stopped")
+	o.expect("agent install --through-api --leave-out Secret --yes", 0, "left out secrets")
+	time.Sleep(15 * time.Second)
+	o.run("at 12s --identity archive-key.txt -- kubectl get secrets -n shop").wantStderr(t, "not recorded")
 	o.expect("agent uninstall --through-api --yes", 0)
+	o.expect(installRecorder+" --dry-run", 0, "left out secrets")
 	if left := kubectl(t, "get", "deployments,secrets,clusterroles,clusterrolebindings", "-A", "-o", "name"); strings.Contains(left, "kubectl-etcd") {
 		t.Errorf("uninstall has left objects:\n%s", left)
 	}
@@ -170,7 +185,7 @@ type shopObject struct {
 func dumpShop(t *testing.T) []shopObject {
 	t.Helper()
 	var list struct{ Items []shopObject }
-	if err := json.Unmarshal([]byte(kubectl(t, "get", "configmaps,secrets,services", "-n", "shop", "-o", "json")), &list); err != nil {
+	if err := json.Unmarshal([]byte(kubectl(t, "get", "configmaps,secrets,services,things", "-n", "shop", "-o", "json")), &list); err != nil {
 		t.Fatal(err)
 	}
 	return list.Items

@@ -24,7 +24,7 @@ func packageSteps() []step {
 			{flags: []string{"-tags=drills", "-run=^TestFixedSeeds$"}, packages: []string{"./test/drill"}, cluster: true},
 			{flags: []string{"-tags=drills", "-run=^TestBackups$"}, packages: []string{"./test/drill/backups"}, cluster: true},
 			{
-				flags:    []string{"-tags=drills", "-run=^Test(Accidents|Actions|StoredForms|Recording)$"},
+				flags:    []string{"-tags=drills", "-run=^Test(Accidents|Actions|StoredForms|Recording.*)$"},
 				packages: []string{"./test/drill/accident"}, cluster: true, beside: true,
 			},
 		}},

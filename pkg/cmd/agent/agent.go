@@ -62,9 +62,10 @@ type agentOptions struct {
 	keys                                  keyChange
 	flags                                 *pflag.FlagSet
 
-	place        store.Location
-	installedUID string                 // the --cluster-uid of the installed agents
-	recorder     corev1.PodTemplateSpec // with --through-api, the installed agent's; empty if there is none
+	place         store.Location
+	installedUID  string                 // the --cluster-uid of the installed agents
+	recorder      corev1.PodTemplateSpec // with --through-api, the installed agent's; empty if there is none
+	leavesOutAnew bool                   // --leave-out has noTypes
 }
 
 // NewAgentCommand builds "kubectl etcd agent".

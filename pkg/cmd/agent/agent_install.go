@@ -166,7 +166,9 @@ func (o *installOptions) run(ctx context.Context) (err error) {
 	}
 	result, err := site.Install(ctx, plan)
 	if err != nil {
-		if ctx.Err() != nil {
+		if ctx.Err() != nil && o.ThroughAPI {
+			o.Warn(warning.Note(warning.Verdict, "the agent may already run. Run this again to finish"))
+		} else if ctx.Err() != nil {
 			o.Warn(warning.Note(warning.Verdict, "the nodes may already have the program, and agents may run. Run this again to finish"))
 		}
 		return site.explain(err, o.HintFlags)
@@ -219,6 +221,9 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 		return r, err
 	}
 	if err := o.protect(ctx, site, id, &r); err != nil {
+		return r, err
+	}
+	if err := o.keepArchivesTypes(ctx, &r); err != nil {
 		return r, err
 	}
 	err = o.checkRecord(ctx, &r)

@@ -3,11 +3,13 @@ package agent
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
@@ -44,14 +46,18 @@ func (o *agentOptions) findCluster(ctx context.Context) (discover.Cluster, *conn
 	if o.Given("namespace") {
 		return cluster, nil, cli.Usagef("this agent records all namespaces, so -n can't be used").Hints(
 			command.Textf("run this: %s", rerun.Without("--namespace", "--yes")),
-			command.Textf("or record one namespace without an agent: %s", command.New(command.Kubernetes, "backup", "--through-api", "--follow",
-				"--archive", rerun.Location.String(), "--recipient", rerun.Key.String(), "--keep-within", "7d")))
+			command.Textf("or record one namespace without an agent: %s", recordYourself()))
 	}
 	k, err := o.WithoutSearch()
 	if err != nil {
 		return cluster, nil, err
 	}
 	return cluster, k, o.nameRecorder(ctx, k)
+}
+
+func recordYourself(more ...string) command.Command {
+	words := []string{"backup", "--through-api", "--follow", "--archive", rerun.Location.String(), "--recipient", rerun.Key.String(), "--keep-within", "7d"}
+	return command.New(command.Kubernetes, append(words, more...)...)
 }
 
 // nameRecorder sets the agent's name and namespace to those of the installed one, or else to the defaults, as far as the user has
@@ -67,6 +73,10 @@ func (o *agentOptions) nameRecorder(ctx context.Context, k *connect.Kubernetes) 
 	ctx, cancel := context.WithTimeout(ctx, connect.APITimeout)
 	defer cancel()
 	all, err := agent.Recorders(ctx, k.Roles, k.Apps)
+	if apierrors.IsForbidden(err) {
+		return command.WithHint(fmt.Errorf("only an administrator can manage this agent, because it has a ClusterRole: %w", err),
+			"record one namespace without an agent: %s", recordYourself("-n", rerun.Namespace.String()))
+	}
 	if err != nil {
 		return fmt.Errorf("look for an installed agent: %w", err)
 	}
@@ -109,15 +119,45 @@ func (o *agentOptions) recorderOptions(ctx context.Context, options agent.Option
 	if err != nil {
 		return options, err
 	}
-	if !slices.Contains(o.LeaveOut, noTypes) {
-		types = append(types, leftOutBy(o.recorder.Spec)...)
+	o.leavesOutAnew, o.LeaveOut = slices.Contains(o.LeaveOut, noTypes), types
+	o.keepLeavingOut(&options, leftOutBy(o.recorder.Spec))
+	return options, nil
+}
+
+// keepLeavingOut adds the types that were left out so far, unless the user starts a new list, and gives the agent the result.
+func (o *agentOptions) keepLeavingOut(options *agent.Options, earlier []string) {
+	if o.leavesOutAnew {
+		earlier = nil
 	}
-	slices.Sort(types)
-	o.LeaveOut = slices.Compact(types)
+	o.LeaveOut = slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.LeaveOut, earlier))))
+	if i := slices.Index(options.Args, "--leave-out"); i >= 0 {
+		options.Args = slices.Delete(options.Args, i, i+2)
+	}
 	if len(o.LeaveOut) > 0 {
 		options.Args = append(options.Args, "--leave-out", strings.Join(o.LeaveOut, ","))
 	}
-	return options, nil
+}
+
+// keepArchivesTypes lets a new agent leave out what the archive's last writer did.
+func (o *installOptions) keepArchivesTypes(ctx context.Context, r *agent.Request) error {
+	if !o.ThroughAPI || r.Archive == nil || len(o.recorder.Spec.Containers) > 0 {
+		return nil
+	}
+	timelines, err := r.Archive.Timelines(ctx)
+	for _, t := range slices.Backward(timelines) {
+		c, err := r.Archive.Contents(ctx, t)
+		if err != nil {
+			return fmt.Errorf("read which types the archive leaves out: %w", err)
+		}
+		if n := len(c.Bases); n > 0 && c.Bases[n-1].Info.Recorded != nil {
+			o.keepLeavingOut(&r.Options, c.Bases[n-1].Info.Recorded.Excluded)
+			return nil
+		}
+	}
+	if errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrNotFound) { // the agent reports what is damaged
+		return nil
+	}
+	return err
 }
 
 func leftOutBy(pod corev1.PodSpec) []string {

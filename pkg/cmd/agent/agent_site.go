@@ -166,6 +166,8 @@ func (s *agentSite) explain(err error, flags command.Flags) error {
 	switch {
 	case errors.Is(err, relay.ErrNotStarted):
 		return command.WithHint(err, "choose an image with cat and nsenter that the nodes can pull: %s", rerun.Set("--helper-image", rerun.Image))
+	case errors.Is(err, agent.ErrNotPulled) && s.cluster.Name == store.RecordingFolder:
+		return command.WithHint(err, "name an image that the nodes can pull: %s", rerun.Set("--image", rerun.Image))
 	case errors.Is(err, agent.ErrNotStarted), errors.Is(err, agent.ErrNotReadBack):
 		command.ReplaceFlags(&flags.Cluster, "program") // uninstall copies none
 		words := []string{"agent", "uninstall"}

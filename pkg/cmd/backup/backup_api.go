@@ -14,6 +14,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent/daemon"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
@@ -43,6 +44,10 @@ func (o *Options) checkRecording() error {
 	case o.NoEncryption:
 		return cli.RunThis(cli.Usagef("a recording is always encrypted, because the API server shows Secrets as plain text"),
 			rerun.Set("--recipient", rerun.Key).Without("--no-encryption"))
+	case len(o.Recipients) == 0:
+		return cli.Usagef("--recipient is required, because a recording is always encrypted").Hints(
+			command.Textf("create a key, and keep the file away from the archive: %s", hint.CreateKey),
+			command.Textf("then pass the public key that it prints: %s", rerun.Set("--recipient", rerun.Key)))
 	case o.Name != "":
 		return cli.AgainWithout(cli.Usagef("--through-api reads the kubeconfig's cluster, and takes no name of an etcd"), "--etcd", o.Name)
 	}

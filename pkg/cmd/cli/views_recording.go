@@ -31,6 +31,8 @@ func recordingFix(b agent.Backup) command.Text {
 		return command.Textf("see what is lost, and how to get it back: %s", read("backups"))
 	case b.State == agent.Damaged:
 		return command.Textf("see what is intact: %s", read("verify"))
+	case b.Removed:
+		return command.Textf("install it again, beside its key file, which names the location: %s", InstallRecorder)
 	case len(b.Agents) == 0:
 		return command.Textf("see why: kubectl describe deployment -n %s %s; to install it again: %s", command.Quote(b.Namespace), command.Quote(b.Name), install())
 	case b.Verdict.Code == verdict.WrongKeys:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -76,11 +77,12 @@ func (o *statusOptions) observeHidden(ctx context.Context, k *connect.Kubernetes
 	} else if h.Size == 0 {
 		c.Notes = []string{"the API server's metrics don't have the database's size"}
 	}
-	b := h.Recordings[max(slices.IndexFunc(h.Recordings, collect.InDoubt), 0)]
+	inDoubt := func(b agent.Backup) bool { return collect.InDoubt(b) || b.State == agent.Degraded } // there is no other agent to take over
+	b := h.Recordings[max(slices.IndexFunc(h.Recordings, inDoubt), 0)]
 	if o.skipBackup {
 		return c
 	}
-	if collect.InDoubt(b) {
+	if inDoubt(b) {
 		word, _ := cli.BackupWord(b)
 		c.Verdict.Level, c.Verdict.Reasons = etcd.LevelWarning, append(c.Verdict.Reasons, "the recording is "+word)
 	}
@@ -100,12 +102,9 @@ func viewHidden(s *render.Screen, c clusterStatus) {
 	cli.ViewNotes(s, warning.State, c.Notes)
 	s.Gap()
 	if c.Verdict.Level == etcd.LevelWarning {
-		s.Result(render.Warn, string(etcd.Attention), c.Verdict.Summary)
+		s.Result(render.Warn, string(etcd.Attention), strings.Join(c.Verdict.Reasons, "; "))
 	} else {
 		s.Result(render.Good, "ok", "the API server answers; no member is checked, because "+c.Verdict.Summary)
-	}
-	for _, reason := range c.Verdict.Reasons {
-		s.Item(reason, render.Plain)
 	}
 	cli.ViewFix(s, c.Verdict.Fix)
 	if h.Recordings[0].Name == "" {

@@ -212,7 +212,7 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 	o.Stepf("reading the earlier state")
 	state, err := source.Open(searching, o.spec, o.moment, func(state *source.State) (err error) {
 		server, err = serve.Start(searching, serve.Options{
-			Source: state.Source, Revision: state.Revision, Time: state.Time, Prefix: state.Prefix,
+			Source: state.Coverage.Strict(state.Source), Revision: state.Revision, Time: state.Time, Prefix: state.Prefix,
 			Name: o.momentName(state.Revision), Namespace: cmp.Or(o.namespace, namespace),
 		})
 		return err
@@ -224,6 +224,9 @@ func (o *atOptions) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, server.Close(), state.Close()) }()
+	if state.Coverage != nil && state.Coverage.Namespace != "" {
+		o.Warn(warning.Note(warning.Scope, "this recording has only namespace %s", state.Coverage.Namespace))
+	}
 	if o.serve {
 		o.Endless = true
 		if err := o.printServed(server); err != nil {

@@ -29,7 +29,7 @@ func (r *Recorder) Base(ctx context.Context, at segment.Progress, scratchDir str
 	if err != nil {
 		return nil, err
 	}
-	b := &Base{Recorded: store.Recorded{Namespace: r.options.Namespace}, revision: at.Revision, builder: builder}
+	b := &Base{Recorded: store.Recorded{Namespace: r.options.Namespace, Excluded: r.options.LeaveOut}, revision: at.Revision, builder: builder}
 	if err := r.fill(ctx, b, at); err != nil {
 		return nil, errors.Join(err, b.Close())
 	}

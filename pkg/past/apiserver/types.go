@@ -249,10 +249,12 @@ func (t *table) preferStored(ctx context.Context) {
 	}
 	_ = t.source.request(ctx, func(ctx context.Context) error {
 		client := t.source.objects.Resource(schema.GroupVersionResource{Group: definitionGroup, Version: "v1", Resource: definitions})
-		definition, err := client.Get(ctx, t.resource.GroupResource().String(), metav1.GetOptions{})
-		if err != nil {
+		named := metav1.ListOptions{FieldSelector: scope{name: t.resource.GroupResource().String()}.selector()} // a recorder may only list
+		list, err := client.List(ctx, named)
+		if err != nil || len(list.Items) == 0 {
 			return err
 		}
+		definition := list.Items[0]
 		stored, _, _ := unstructured.NestedStringSlice(definition.Object, "status", "storedVersions")
 		for _, version := range stored { // the newest is last
 			if slices.Contains(t.versions, version) {

@@ -71,7 +71,7 @@ func (l *Log) groupWrites() []*action {
 		log: l, latest: map[actor]*action{}, running: map[release]*action{},
 		actionOf: map[*Write]*action{}, previous: map[string]*Write{}, replaced: map[string]bool{},
 	}
-	for _, w := range l.writes {
+	for _, w := range withRecordsFirst(l.writes) {
 		if !w.isFollower() {
 			g.add(w)
 			g.previous[w.Key] = w
@@ -80,6 +80,23 @@ func (l *Log) groupWrites() []*action {
 	actions := slices.DeleteFunc(g.actions, func(a *action) bool { return len(a.writes) == 0 })
 	slices.SortStableFunc(actions, func(a, b *action) int { return cmp.Compare(a.writes[0].Revision, b.writes[0].Revision) })
 	return actions
+}
+
+// withRecordsFirst puts Helm's new records before the other writes of the same revision, because they begin its operations. A
+// recording has all changes of a gap at one revision.
+func withRecordsFirst(writes []*Write) []*Write {
+	rank := func(w *Write) int {
+		if w.Verb == Created && IsRecord(w.Name) {
+			return 0
+		}
+		return 1
+	}
+	return slices.SortedStableFunc(slices.Values(writes), func(a, b *Write) int {
+		if a.Revision != b.Revision {
+			return cmp.Compare(a.Revision, b.Revision)
+		}
+		return rank(a) - rank(b)
+	})
 }
 
 func (g *grouping) add(w *Write) {

@@ -31,8 +31,8 @@ func (w *Write) id() ActionID {
 // is only close to the true one, and may differ between two commands. Its place among the other writes is the same.
 func (l *Log) writeOf(id ActionID) *Write {
 	revision := id.Revision()
-	if i := slices.IndexFunc(l.writes, func(w *Write) bool { return w.Revision == revision && w.id() == id }); i >= 0 {
-		return l.writes[i]
+	if named := l.writesNamed(id); len(named) > 0 {
+		return named[0]
 	}
 	if l.in.Recent == 0 || revision < firstTimestamp || revision <= l.From {
 		return nil
@@ -50,6 +50,27 @@ func (l *Log) writeOf(id ActionID) *Write {
 		}
 	}
 	return nil
+}
+
+// writesNamed returns a write of each action that an ID may mean. There can be several only in a recording, which has all changes of a
+// gap at one revision. A list shows the ID of an action's first write, in all namespaces or in one, so those count first.
+func (l *Log) writesNamed(id ActionID) []*Write {
+	var leading, others []*Write
+	revision := id.Revision()
+	for _, a := range l.actions {
+		i := slices.IndexFunc(a.writes, func(w *Write) bool { return w.Revision == revision && w.id() == id })
+		switch {
+		case i < 0:
+		case slices.ContainsFunc(a.writes[:i], func(w *Write) bool { return w.Namespace == a.writes[i].Namespace }):
+			others = append(others, a.writes[i])
+		default:
+			leading = append(leading, a.writes[i])
+		}
+	}
+	if len(leading) > 0 {
+		return leading
+	}
+	return others
 }
 
 // ParseActionID reads an ID as a person types it.

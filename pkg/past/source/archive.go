@@ -73,8 +73,10 @@ func (a archiveReader) openDeleted(ctx context.Context, key, scratch string) (*S
 			return nil, errors.Join(err, newest.Close())
 		}
 		if found {
-			a.warn(warning.Note(warning.Detour, "the object last existed before %s, so it is read from timeline %s; nothing to do",
-				breakBetween(t.line[i-1], t.line[i]).what(), t.line[i-1].Timeline.ID))
+			if b := breakBetween(t.line[i-1], t.line[i]); b.Restored || !b.Timeline.IsRecording() { // each start of a recorder opens a timeline
+				a.warn(warning.Note(warning.Detour, "the object last existed before %s, so it is read from timeline %s; nothing to do",
+					b.what(), t.line[i-1].Timeline.ID))
+			}
 			if last, until := t.line[i-1].Latest(); state.Revision == int64(last) {
 				state.Kept = until
 			}

@@ -44,7 +44,11 @@ func (s Spec) FallBack(ctx context.Context, forgotten error) (_ Spec, err error)
 	if s.OnFallback != nil {
 		s.OnFallback(s.Archive)
 	}
-	s.notice("etcd no longer remembers that time, so it is read from the archive")
+	if s.APIServer != nil {
+		s.notice("the API server no longer shows all of that time, so it is read from the archive")
+	} else {
+		s.notice("etcd no longer remembers that time, so it is read from the archive")
+	}
 	return s, nil
 }
 

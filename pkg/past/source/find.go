@@ -127,7 +127,11 @@ func (s Spec) choose(ctx context.Context) (Candidate, error) {
 		if uid == "" && s.APIServer != nil { // it may be open for one namespace only
 			uid = s.Agent.clusterUID(ctx)
 		}
-		noted = slices.DeleteFunc(noted, func(c Candidate) bool { return uid == "" || c.Cluster != uid })
+		if uid == "" {
+			why := fmt.Sprintf("%s names an archive, but the namespace kube-system can't be read to check that it is this cluster's", noted[0].From)
+			return Candidate{}, &NotFoundError{Why: why, unasked: true}
+		}
+		noted = slices.DeleteFunc(noted, func(c Candidate) bool { return c.Cluster != uid })
 	case len(noted) > 1:
 		uid := s.Agent.clusterUID(asking)
 		noted = narrow(noted, func(c Candidate) bool { return uid != "" && c.Cluster == uid })

@@ -3,6 +3,7 @@ package source
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -53,6 +54,10 @@ func (e *BeginsError) Hint() hint.Hint { return hint.Input.Choose(e.ways) }
 func (e *BeginsError) ways(f hint.Failure) (hints []command.Text) {
 	if number := e.Asked.Revision(); number > 0 {
 		hints = hint.Texts("a number is a revision; for a time that long ago, add its unit, such as %dm", number)
+	}
+	if f.In("undo") { // all that the archive has is rarely what is meant
+		return append(hints, command.Textf("choose the action from those that it has: %s",
+			command.New(command.FoundArchive, "history", "--since", strconv.FormatInt(e.First, 10))))
 	}
 	if f.Given("--at") {
 		return append(hints, command.Textf("begin where the archive does: %s", rerun.Set("--at", rerun.From(&e.First))))

@@ -7,7 +7,10 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+	"time"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
 )
 
@@ -86,4 +89,41 @@ func (j *joined) changesOf(p past.Pair) (changes []past.Change) {
 		changes = append(changes, deletion)
 	}
 	return append(changes, past.Change{KeyValue: now})
+}
+
+// recordedGap is a time between two timelines of a recording. What has changed in it has the revision of [recordedGap.result].
+type recordedGap struct {
+	Break
+	began time.Time
+}
+
+func (g recordedGap) result() int64 { return max(g.After, g.Before+1) }
+
+// recordedGapAt returns the gap of a recording that a moment is in, including the revision of its result; or nil.
+func (l *lineage) recordedGapAt(m Moment) *recordedGap {
+	for i, c := range l.line[1:] {
+		g := recordedGap{breakBetween(l.line[i], c), ended(l.line[i])}
+		byTime := m.hasTime() && m.at.After(g.began) && m.at.Before(g.At)
+		byRevision := g.Before < m.revision && m.revision <= g.result()
+		if c.Timeline.ID.IsRecording() && !g.Restored && (byTime || byRevision) {
+			return &g
+		}
+	}
+	return nil
+}
+
+// firstFor returns the first revision of a period that begins in the gap. It is not known which of its changes are in the period, so
+// only a list may have them all. An object that was replaced is deleted one revision before the result.
+func (g recordedGap) firstFor(from Moment) (int64, error) {
+	switch {
+	case from.revision >= g.result()-1:
+		return from.revision, nil
+	case from.orKept:
+		return g.Before + 1, nil
+	}
+	first := g.result() - 1
+	return 0, command.WithHints(
+		fmt.Errorf("the recording was interrupted from %s to %s, so it is not known which of those changes came after %s",
+			stamp(g.began), stamp(g.At), from.describe()),
+		command.Textf("to take them all, and see the plan first: %s", rerun.Set("--since", rerun.From(&first)).Without("--yes")))
 }

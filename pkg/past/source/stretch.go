@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,10 +153,21 @@ func (a archiveReader) openStretch(ctx context.Context, from, to Moment) (stretc
 	if err != nil {
 		return nil, err
 	}
+	first := int64(0) // replaces the stretch's own
+	if gap := l.recordedGapAt(from); gap != nil {
+		first, err = gap.firstFor(from)
+		if err == nil {
+			parts, err = l.parts(ctx, AtRevision(gap.Before), to)
+		}
+		if err != nil {
+			return nil, errors.Join(err, l.Close())
+		}
+	}
 	stretch, err = l.openParts(ctx, a.joinable(during(parts)), to)
 	if stretch == nil {
 		return nil, errors.Join(err, l.Close())
 	}
+	stretch.First = cmp.Or(first, stretch.First)
 	records := stretch.close
 	stretch.close = func() error { return errors.Join(records(), l.Close()) } // EachOlder reads the archive again
 	if err != nil || from.IsZero() {

@@ -277,6 +277,14 @@ func (w *world) judgeCustom(ctx context.Context, o *Object) (*Left, error) {
 		return nil, nil // its version is not known; definitions keep their stored versions
 	}
 	versions, _, _ := unstructured.NestedStringSlice(definition.Object, "status", "storedVersions")
+	if !w.target.Cancels { // a copy is sent to the API server, which converts it
+		all, _, _ := unstructured.NestedSlice(definition.Object, "spec", "versions")
+		for _, version := range all {
+			if fields, _ := version.(map[string]any); fields["served"] == true {
+				versions = append(versions, fmt.Sprint(fields["name"]))
+			}
+		}
+	}
 	if _, version, _ := strings.Cut(o.Meta.APIVersion, "/"); !slices.Contains(versions, version) {
 		return &Left{Reason: reason.Of(reason.OldVersion, version, name)}, nil
 	}

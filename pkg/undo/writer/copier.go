@@ -170,6 +170,9 @@ func (c *copier) pass(ctx context.Context) error {
 	for _, it := range c.items {
 		if it.IsGuard() && !c.awaitedServers {
 			c.awaitedServers = true
+			if !slices.ContainsFunc(c.items, func(other *item) bool { return other.hasFailed() || !other.sent && len(other.Owners()) > 0 }) {
+				c.wrapUp(ctx) // a webhook without a Pod would refuse these writes
+			}
 			_, guards := partition(inCopyOrder(c.plan), func(o planner.Object) bool { return o.IsGuard() })
 			awaitServers(ctx, c.plan, c.api.isServed, guards, c.report)
 		}

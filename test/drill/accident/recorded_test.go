@@ -18,7 +18,12 @@ import (
 	"time"
 
 	"filippo.io/age"
+	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
+	"github.com/kubectl-etcd/kubectl-etcd/test/controlplane"
 	"github.com/kubectl-etcd/kubectl-etcd/test/process"
 )
 
@@ -187,6 +192,16 @@ func (c *cluster) checkGaps(t *testing.T, intact int64) {
 	if out, _ := c.run(t, "diff", "-n", "gaps", "--at", fmt.Sprint(intact)); strings.Contains(out, "left-out") || !strings.Contains(out, "limitranges") {
 		t.Error("diff doesn't know which types were recorded")
 	}
+	listed, _ := c.run(t, "history", "--since", fmt.Sprint(intact), "-n", "gaps", "-o", "jsonpath={range .actions[*]}ID={.id} {end}")
+	ids := regexp.MustCompile(`ID=(\w+)`).FindAllStringSubmatch(listed, -1)
+	if len(ids) < 2 {
+		t.Error("the gaps have no actions")
+	}
+	for _, id := range ids {
+		if _, ok := c.run(t, "undo", id[1], "--dry-run"); !ok {
+			t.Error("an action in a gap can't be undone by its ID")
+		}
+	}
 	if out, ok := c.run(t, "undo", "--since", fmt.Sprint(intact), "-n", "gaps", "--yes"); !ok || !strings.Contains(out, "interrupted") {
 		t.Error("the undo has failed, or doesn't name the gap")
 	}
@@ -238,5 +253,21 @@ func (c *cluster) checkNoBackup(t *testing.T, r *recording) {
 	c.recording = nil
 	if out, ok := c.run(t, "backup", "--through-api", "--archive", r.folder, "--no-encryption"); ok || !strings.Contains(out, "always encrypted") {
 		t.Error("a recording can be plain")
+	}
+}
+
+// TestRecordingNamesAnotherEtcd keeps Secrets in an etcd of their own, as the largest tiers of some providers do.
+func TestRecordingNamesAnotherEtcd(t *testing.T) {
+	c := controlplane.Start(t, controlplane.Selected(), "--etcd-servers-overrides=/secrets#http://"+etcdtest.StartServer(t).Etcd.Clients[0].Addr().String())
+	config, err := clientcmd.BuildConfigFromFlags("", c.Kubeconfig)
+	must(t, err)
+	recorder, err := apiserver.OpenRecorder(t.Context(), config, apiserver.RecordOptions{})
+	must(t, err)
+	head, err := recorder.Head(t.Context())
+	must(t, err)
+	base, err := recorder.Base(t.Context(), segment.Progress{Revision: head, Time: time.Now()}, t.TempDir())
+	must(t, err)
+	if must(t, base.Close()); !slices.Equal(base.Recorded.Failed, []string{"secrets"}) {
+		t.Errorf("the types that have failed are %v, and those left out %v", base.Recorded.Failed, base.Recorded.LeftOut)
 	}
 }
