@@ -48,10 +48,14 @@ func (in *Installer) AskRecorders(ctx context.Context, timeout time.Duration) (b
 		b.Recording, b.Namespace, b.Name = true, d.Namespace, d.Name
 		backups = append(backups, b)
 	}
-	if len(backups) == 0 {
-		return []Backup{{Recording: true, State: None}}
+	if len(backups) > 0 {
+		return backups
 	}
-	return backups
+	b := Backup{Recording: true, State: None}
+	if d, _ := get(listing, in.Client.AppsV1().Deployments(RecorderNamespace), RecorderName); d != nil { // few users may read it
+		b.State, b.Namespace, b.Name, b.Reasons = Stopped, d.Namespace, d.Name, []string{"its ClusterRoleBinding is gone"}
+	}
+	return []Backup{b}
 }
 
 func (in *Installer) askRecorder(ctx context.Context, d *appsv1.Deployment, timeout time.Duration) Backup {
@@ -66,7 +70,11 @@ func (in *Installer) askRecorder(ctx context.Context, d *appsv1.Deployment, time
 	if len(pods) == 0 {
 		return Backup{State: Stopped, Reasons: []string{cmp.Or(whyNoPod(d), "its Deployment has no pod")}}
 	}
-	return Judge(Ask(ctx, in.Dial, pods, timeout))[0]
+	agents := Ask(ctx, in.Dial, pods, timeout)
+	if slices.ContainsFunc(agents, func(a Agent) bool { return a.Report != nil && a.Report.Writes }) { // an update is no trouble
+		agents = slices.DeleteFunc(agents, func(a Agent) bool { return a.Report != nil && a.Report.TakingOver })
+	}
+	return Judge(agents)[0]
 }
 
 // isOver reports whether a pod has ended, or is told to.

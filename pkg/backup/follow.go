@@ -139,6 +139,8 @@ type session struct {
 	footing, oldest *placedBase
 
 	inherited []*waitingFile // between locate and follow
+
+	failedTypes []string // those that a recording's last base lacks
 }
 
 func newSession(options ArchiveOptions) *session {

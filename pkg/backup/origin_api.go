@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
@@ -107,7 +109,7 @@ func (s apiOrigin) storeBase(ctx context.Context) (*BaseNotice, error) {
 	if s.up != nil && s.up.lastPut() > at.Revision {
 		at = s.up.lastStored()
 	}
-	objects, err := s.options.Recorder.Base(ctx, at, s.options.ScratchDir)
+	objects, err := s.listAll(ctx, at)
 	if err != nil {
 		return nil, err
 	}
@@ -134,6 +136,30 @@ func (s apiOrigin) storeBase(ctx context.Context) (*BaseNotice, error) {
 		notice.Warnings = append(notice.Warnings, warning.Shortfall("%s are not in it: %s", l.Type, l.Failure))
 	}
 	return notice, nil
+}
+
+// listAll returns the objects for a base. Readers take an incomplete base in place of an earlier one, and a recorder's pod replaces
+// the old one as soon as it has any. So a type that has worked so far gets a second try, and a base that lacks most types is refused.
+func (s apiOrigin) listAll(ctx context.Context, at segment.Progress) (*apiserver.Base, error) {
+	const pause = 5 * time.Second
+	for tried := false; ; tried = true {
+		objects, err := s.options.Recorder.Base(ctx, at, s.options.ScratchDir)
+		if err != nil {
+			return nil, err
+		}
+		failed := objects.Recorded.Failed
+		isNew := slices.ContainsFunc(failed, func(name string) bool { return !slices.Contains(s.failedTypes, name) })
+		switch {
+		case len(failed) > len(objects.Recorded.Types):
+			return nil, errors.Join(fmt.Errorf("%s can't be listed: %s", store.FirstOf(failed), objects.Failures[0].Failure), objects.Close())
+		case tried || !isNew:
+			s.failedTypes = failed
+			return objects, nil
+		}
+		if err := errors.Join(objects.Close(), deadline.Sleep(ctx, pause)); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // byteCounter adds up what is written to it.

@@ -84,22 +84,16 @@ type strict struct {
 
 var errNotRecorded = errors.New("they were not recorded")
 
-// Range implements [Source].
+// Range implements [Source]. A type that was left out for a part of the time may lack any of its objects.
 func (s strict) Range(ctx context.Context, span Span, revision int64) iter.Seq2[KeyValue, error] {
-	return func(yield func(KeyValue, error) bool) {
-		found := false
-		for kv, err := range s.Source.Range(ctx, span, revision) {
-			found = true
-			if !yield(kv, err) {
-				return
+	for _, l := range s.coverage.LeftOut {
+		if strings.HasPrefix(span.From, l.Keys) {
+			return func(yield func(KeyValue, error) bool) {
+				yield(KeyValue{}, &UnreadError{Type: l.Type, Namespaced: l.Namespaced, Err: errNotRecorded})
 			}
 		}
-		// The coverage is that of all revisions. A type that has objects was recorded at this one.
-		i := slices.IndexFunc(s.coverage.LeftOut, func(l LeftOut) bool { return strings.HasPrefix(span.From, l.Keys) })
-		if i >= 0 && !found {
-			yield(KeyValue{}, &UnreadError{Type: s.coverage.LeftOut[i].Type, Namespaced: s.coverage.LeftOut[i].Namespaced, Err: errNotRecorded})
-		}
 	}
+	return s.Source.Range(ctx, span, revision)
 }
 
 // ReadCoverage returns what all revisions of a source have, with the gaps from a revision on. It is nil unless that is a recording.

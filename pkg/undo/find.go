@@ -117,6 +117,7 @@ func (u *undeleter) readLog(ctx context.Context, stretch *source.Stretch) (err e
 		return err
 	}
 	in := history.Input{Then: stretch.Source, Now: u.Etcd, Running: stretch.Running, Prefix: stretch.Prefix, Namespace: u.home()}
+	in.Recorded = stretch.Coverage != nil
 	if u.Undoes {
 		in.Writes, in.Reveal = true, u.revealer(ctx, u.Target, stretch.Source)
 	}

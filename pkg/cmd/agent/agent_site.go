@@ -48,6 +48,9 @@ func (o *agentOptions) openSite(ctx context.Context, flags *pflag.FlagSet) (*age
 	if o.ThroughAPI {
 		site.freePort = agent.DefaultPort
 		site.installed, err = site.FindRecorder(ctx, o.space, o.name)
+		if template := site.installed.Template(); template != nil { // it may have lost its binding
+			o.recorder = *template
+		}
 		return site, o.respectOwner(site, err)
 	}
 	bounded, cancel := context.WithTimeout(ctx, connect.APITimeout)

@@ -44,7 +44,8 @@ func (s *Session) findArchive(ctx context.Context, spec *source.Spec) error {
 // ArchiveInstead makes an archive the source of a command that can't connect to etcd, if the user has given its key.
 // Otherwise it returns failure.
 func (s *Session) ArchiveInstead(ctx context.Context, spec *source.Spec, failure error) error {
-	if !s.Given("identity") || ctx.Err() != nil || has[*UsageError](failure) || has[*connect.SeveralError](failure) || has[*connect.UnknownError](failure) {
+	hasKey := s.Given("identity") || IsHidden(failure) && len(spec.Archive.Identities) > 0
+	if !hasKey || ctx.Err() != nil || has[*UsageError](failure) || has[*connect.SeveralError](failure) || has[*connect.UnknownError](failure) {
 		return failure
 	}
 	if err := s.FindArchive(ctx, spec); errors.Is(err, source.ErrNoLocation) {

@@ -68,6 +68,9 @@ func (o *objectOptions) openAPIServer(ctx context.Context, q question) error {
 	o.Stepf("reading the earlier state")
 	q.Namespace = cmp.Or(q.Within, o.namespace, namespace)
 	o.server, err = q.open(ctx, config)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
 	if q.Only.Name == "" && past.IsUnread(err) && apierrors.IsForbidden(err) {
 		return command.WithHints(fmt.Errorf("you may list nothing in namespace %s, and can't reach etcd: %w", q.Namespace, o.noEtcd),
 			command.Textf("ask your administrator, or name a namespace in which you have rights: %s",
@@ -152,7 +155,7 @@ func (o *objectOptions) openOneState(ctx context.Context) error {
 	if o.Given("identity") {
 		return o.ArchiveInstead(ctx, &o.spec, o.noEtcd)
 	}
-	o.spec.Archive = source.Archive{} // nothing shows that the default one is of this cluster
+	o.spec.Archive.Location, o.spec.Archive.Name = "", "" // nothing shows that the default one is of this cluster
 	return o.openAPIServer(ctx, question{Options: apiserver.Options{OneState: true}})
 }
 

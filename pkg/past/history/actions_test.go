@@ -499,3 +499,23 @@ func TestAYoungLeaseDoesNotDateOlderWrites(t *testing.T) {
 		t.Errorf("the deletion was at %s, and is dated %s", deleted, got)
 	}
 }
+
+func TestALateCreationInARecordingIsNoUndo(t *testing.T) {
+	s := newStory(t)
+	created := s.now
+	s.wait(120)
+	s.now, created = created, s.now
+	s.write("creator", "", "configmaps/late")
+	s.now = created
+	s.wait(2)
+	live := past.Live{Client: s.Client}
+	for recorded, client := range map[bool]string{true: "creator", false: "kubectl-etcd"} {
+		l, err := history.Read(t.Context(), history.Input{Then: live, Now: live, Running: true, Prefix: "/registry/", Writes: true, Recorded: recorded}, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if actions := l.Actions(history.Filter{}); len(actions) != 1 || actions[0].Client != client {
+			t.Errorf("recorded: %t: the actions are %+v, and should be one of %s", recorded, actions, client)
+		}
+	}
+}

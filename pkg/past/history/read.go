@@ -23,6 +23,8 @@ type Input struct {
 	// Recent is set if Then is an API server. It is the revision at which etcd's own history begins. The earlier changes are
 	// those that the watch cache has kept, perhaps for weeks, and have no time.
 	Recent int64
+	// Recorded means that Then is a recording. What was written in one of its gaps has a later revision than its time suggests.
+	Recorded bool
 	// Writes adds creations and changes to the log, and groups all writes into actions.
 	Writes bool
 	Reveal Revealer // may be nil

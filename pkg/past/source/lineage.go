@@ -161,7 +161,11 @@ func breakBetween(before, c *store.Contents) Break {
 	if len(c.Segments) > 0 {
 		first = max(min(first, c.Segments[0].First-1), c.Bases[0].Info.Floor, 1)
 	}
-	return Break{Timeline: c.Timeline.ID, At: began(c), Restored: restored(before, c), Before: int64(last), After: int64(first)}
+	at := began(c)
+	if c.Timeline.ID.IsRecording() { // nothing before its first base can be read
+		at = c.Bases[0].Time
+	}
+	return Break{Timeline: c.Timeline.ID, At: at, Restored: restored(before, c), Before: int64(last), After: int64(first)}
 }
 
 // what names a break in a sentence.
