@@ -16,8 +16,9 @@ noEncryption: false
 # Where etcd is hidden, as on EKS, GKE and AKS: run one pod that records all objects through the API server, for undo. That is
 # no backup of etcd. Its role can read every Secret. It needs a bucket, and uses none of the values for etcd and the nodes.
 throughAPI: false
-# With throughAPI: the types that are not recorded, as kubectl api-resources names them, such as [secrets].
-leaveOut: null
+# With throughAPI: the types that are not recorded, as kubectl api-resources names them, such as [secrets]. They add to
+# those that the archive leaves out so far; "none" among them starts a new list.
+leaveOut: []
 
 # Each agent also stores its node's /etc/kubernetes, encrypted: the CA keys, the encryption keys and the manifests.
 # They are needed to rebuild the cluster when its machines are gone. Whoever has the bucket and the private key is then

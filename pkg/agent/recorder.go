@@ -136,11 +136,3 @@ func recorderPod(o Options) corev1.PodTemplateSpec {
 	}
 	return template
 }
-
-// RecorderNamespaceObject returns the namespace that is created for a recorder if there is none.
-func RecorderNamespaceObject(name string) *corev1.Namespace {
-	return &corev1.Namespace{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Namespace"},
-		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"pod-security.kubernetes.io/enforce": "restricted"}},
-	}
-}

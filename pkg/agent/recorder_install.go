@@ -35,7 +35,8 @@ func LacksNamespace(ctx context.Context, client coreclient.NamespacesGetter, nam
 func CreateNamespace(ctx context.Context, client coreclient.NamespacesGetter, name string, dryRun []string) error {
 	ctx, cancel := context.WithTimeout(ctx, apiLimit)
 	defer cancel()
-	if _, err := client.Namespaces().Create(ctx, RecorderNamespaceObject(name), metav1.CreateOptions{DryRun: dryRun}); err != nil {
+	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"pod-security.kubernetes.io/enforce": "restricted"}}}
+	if _, err := client.Namespaces().Create(ctx, namespace, metav1.CreateOptions{DryRun: dryRun}); err != nil {
 		return fmt.Errorf("create the namespace: %w", err)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -43,7 +44,7 @@ func (apiOrigin) chooseTip(_ context.Context, _ []*tip, current *tip) (*tip, err
 }
 
 func (s apiOrigin) resume(ctx context.Context) error {
-	if err := s.checkNamespace(); err != nil {
+	if err := s.keepScope(); err != nil {
 		return err
 	}
 	head, err := s.options.Recorder.Head(ctx)
@@ -67,14 +68,17 @@ func (s apiOrigin) resume(ctx context.Context) error {
 // maxAhead is how far a recording may be ahead of its cluster, because it has stored late changes with the next revisions.
 const maxAhead = 100
 
-// checkNamespace refuses a writer that would record other namespaces than the archive has.
-func (s apiOrigin) checkNamespace() error {
+// checkNamespace refuses a writer that would record other namespaces than the archive has, and lets it leave out the same types.
+func (s apiOrigin) keepScope() error {
 	if s.tip.point.Revision == 0 {
 		return nil
 	}
 	bases := s.tip.contents.Bases
 	recorded := bases[len(bases)-1].Info.Recorded
 	if recorded != nil && recorded.Namespace == s.options.Recorder.Namespace() {
+		if kept := s.options.Recorder.KeepLeavingOut(recorded.Excluded); len(kept) > 0 {
+			s.warn(warning.Note(warning.Chosen, "this archive goes on leaving out %s; to end that, add --leave-out none", strings.Join(kept, ", ")))
+		}
 		return nil
 	}
 	return command.WithHint(fmt.Errorf("archive %s has other namespaces than this recording", s.options.Archive.Location()),

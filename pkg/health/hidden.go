@@ -8,14 +8,14 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
-// nearlyFull is the share of a provider's limit, in percent, from which a hidden etcd gets a warning. It never gets more than that,
+// hiddenFullAt is the share of a provider's limit, in percent, from which a hidden etcd gets a warning. It never gets more than that,
 // because the limit may have been raised, and the file's size includes free pages.
-const nearlyFull = 80
+const hiddenFullAt = 80
 
 // HiddenVerdict judges an etcd of which only the size is known. Both numbers may be 0.
 func HiddenVerdict(summary string, size, quota int64) Verdict {
 	v := Verdict{Level: etcd.LevelUnmeasured, State: etcd.Unknown, Summary: summary}
-	if quota > 0 && 100*size >= nearlyFull*quota {
+	if quota > 0 && 100*size >= hiddenFullAt*quota {
 		v.Level = etcd.LevelWarning
 		v.Reasons = []string{fmt.Sprintf("the database's file has %s of the provider's usual limit, including its free pages", render.Percent(size, quota))}
 		v.Fix = command.Textf("see what fills it: %s", command.New(command.Kubernetes, "top"))

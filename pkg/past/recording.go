@@ -8,6 +8,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 )
@@ -32,6 +33,14 @@ type Coverage struct {
 	LeftOut   []LeftOut `json:"leftOut,omitempty"`
 	// Gaps are the types of which only the result of some changes is known, from comparing two lists.
 	Gaps []string `json:"gaps,omitempty"`
+	// Delays are the times in which the writer didn't see changes as they happened. Those are dated too late.
+	Delays []Delay `json:"delays,omitempty"`
+}
+
+// Delay is a time by the writer's clock.
+type Delay struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
 }
 
 // LeftOut is a type that is not recorded.
@@ -111,7 +120,7 @@ func ReadCoverage(ctx context.Context, s Source, since int64) (all *Coverage, er
 			return nil, fmt.Errorf("read which types were recorded: %w", err)
 		}
 		if change.ModRevision < since {
-			one.Gaps = nil
+			one.Gaps, one.Delays = nil, nil
 		}
 		all = one.Join(all)
 	}
@@ -123,7 +132,7 @@ func (c *Coverage) Join(other *Coverage) *Coverage {
 	if other == nil {
 		return c
 	}
-	both := &Coverage{Namespace: c.Namespace, LeftOut: slices.Clone(other.LeftOut)}
+	both := &Coverage{Namespace: c.Namespace, LeftOut: slices.Clone(other.LeftOut), Delays: slices.Concat(other.Delays, c.Delays)}
 	both.Gaps = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Gaps, other.Gaps))))
 	for _, l := range c.LeftOut {
 		if !slices.ContainsFunc(both.LeftOut, func(known LeftOut) bool { return known.Keys == l.Keys }) {

@@ -16,6 +16,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/history"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/source"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/planner"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/undo/writer"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
@@ -171,7 +172,7 @@ func (u *undeleter) planActions(ctx context.Context) (_ *planner.Plan, err error
 }
 
 // noteActions adds the actions to the plan of an undo, and says what of them it leaves out.
-func (u *undeleter) noteActions(plan *planner.Plan) {
+func (u *undeleter) noteActions(ctx context.Context, plan *planner.Plan) {
 	plan.Actions = u.selected.Actions
 	others := 0
 	for _, a := range plan.Actions {
@@ -195,7 +196,7 @@ func (u *undeleter) noteActions(plan *planner.Plan) {
 			u.User.Warn(warning.Note(warning.Scope, "if that undo was interrupted, finish it: %s", u.withSource("undo", string(a.Reverses))))
 		}
 	}
-	if u.ID == "" && u.endsEarly() {
+	if u.ID == "" && (u.endsEarly() || u.missesNewest(ctx)) {
 		later := []string{"--since", strconv.FormatInt(u.deletions.To+1, 10)}
 		if u.Namespace != "" {
 			later = append(later, "-n", u.Namespace)
@@ -220,6 +221,29 @@ func (u *undeleter) endsEarly() bool {
 		return false
 	}
 	return u.filter.Since > l.To || cmp.Or(u.Until.Time(), time.Now()).Sub(l.End) > usualDelay && u.Until.Revision() != l.To
+}
+
+// missesNewest reports whether the cluster has, or may have, actions of the period that have not reached the archive which is read in
+// its place.
+func (u *undeleter) missesNewest(ctx context.Context) bool {
+	if !u.fellBack || !u.Until.IsZero() {
+		return false
+	}
+	filter := u.filter
+	filter.Since, filter.MaybeSince = u.deletions.To+1, 0
+	floor, head, err := u.Etcd.Bounds(ctx)
+	in := history.Input{Then: u.Etcd, Now: u.Etcd, Running: true, Prefix: u.Target.Prefix(), Namespace: u.home(), Writes: true}
+	if u.APIServer != nil {
+		in.Recent = u.APIServer.Compacted()
+	}
+	switch {
+	case err != nil, max(floor, in.Recent) > u.deletions.To:
+		return true
+	case head < filter.Since:
+		return false
+	}
+	newest, err := history.Read(ctx, in, filter.Since)
+	return err != nil || slices.ContainsFunc(newest.Actions(filter), func(a history.Action) bool { return a.Client != writer.FieldManager })
 }
 
 var errNothingMatches = errors.New("no matching write was found in that action or period")

@@ -50,7 +50,7 @@ func (u *undeleter) addSteps(ctx context.Context, plan *planner.Plan) error {
 			return isOutside(object, u.recorded.Namespace, lacking)
 		})
 	}
-	u.noteActions(plan)
+	u.noteActions(ctx, plan)
 	return u.planSteps(ctx, plan, steps)
 }
 

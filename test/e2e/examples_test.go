@@ -180,17 +180,19 @@ var exampleRuns = map[string]exampleRun{
 		age: afterUndelete},
 	"kubectl etcd agent sign-key s3://bucket/etcd --env-from etcd-archive": {exit: 1, refuses: "create that Secret first"},
 	// There is no store and no agent here: TestAgentJourney has both.
-	"kubectl etcd agent install s3://bucket/etcd":                     {env: noStore, exit: 1},
-	"kubectl etcd agent install --keep-within 7d --keep-daily 30":     {exit: 2},
-	"kubectl etcd agent status":                                       {exit: 3, says: "no agent backs up this etcd"},
-	"kubectl etcd agent status --prove":                               {exit: 3, says: "no agent backs up this etcd"},
-	"kubectl etcd agent uninstall --dry-run":                          {says: "nothing to remove"},
-	"kubectl etcd undelete namespace/shop --identity archive-key.txt": {exit: 1},
-	"kubectl etcd backups":                                            {exit: 2},
-	"kubectl etcd verify --identity archive-key.txt --deep":           {exit: 2},
-	"kubectl etcd undelete namespace/practice":                        {exit: 1}, // TestFirstDay deletes it first
-	"kubectl etcd verify --identity archive-key.txt":                  {exit: 2},
-	"kubectl etcd recover --identity archive-key.txt --at 15m":        {exit: 2},
+	"kubectl etcd agent install s3://bucket/etcd":                      {env: noStore, exit: 1},
+	"kubectl etcd agent install s3://bucket/prod --through-api":        {env: noStore, exit: 2, refuses: "--image is missing"}, // TestRecorder goes on
+	"kubectl etcd undo --since 14h -n shop --identity archive-key.txt": {exit: 1},                                              // the cluster is younger
+	"kubectl etcd agent install --keep-within 7d --keep-daily 30":      {exit: 2},
+	"kubectl etcd agent status":                                        {exit: 3, says: "no agent backs up this etcd"},
+	"kubectl etcd agent status --prove":                                {exit: 3, says: "no agent backs up this etcd"},
+	"kubectl etcd agent uninstall --dry-run":                           {says: "nothing to remove"},
+	"kubectl etcd undelete namespace/shop --identity archive-key.txt":  {exit: 1},
+	"kubectl etcd backups":                                             {exit: 2},
+	"kubectl etcd verify --identity archive-key.txt --deep":            {exit: 2},
+	"kubectl etcd undelete namespace/practice":                         {exit: 1}, // TestFirstDay deletes it first
+	"kubectl etcd verify --identity archive-key.txt":                   {exit: 2},
+	"kubectl etcd recover --identity archive-key.txt --at 15m":         {exit: 2},
 	"kubectl etcd recover --rebuild --ssh root@new --identity archive-key.txt --latest": {
 		exit: 2},
 	"kubectl etcd history deployment/web -n shop --archive archive --identity archive-key.txt --since 1d": {

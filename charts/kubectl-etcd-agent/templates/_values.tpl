@@ -214,10 +214,4 @@ app.kubernetes.io/component: backup
 {{- range $name, $set := dict "node" $v.node "nodeFiles" $files "defrag" $v.defrag.enabled "prometheusRule" $v.prometheusRule.enabled "dashboard" $v.dashboard.enabled }}
   {{- if $set }}{{ fail (printf "%s is only for a backup of etcd: leave it out with throughAPI" $name) }}{{ end }}
 {{- end }}
-{{- $installed := lookup "apps/v1" "Deployment" .Release.Namespace .Release.Name }}
-{{- range dig "spec" "template" "spec" "containers" list $installed }}
-  {{- if and (has "--leave-out" .args) (kindIs "invalid" $v.leaveOut) }}
-    {{- fail "leaveOut is missing, and the installed agent has it: set it again, or set it to [] to record all types" }}
-  {{- end }}
-{{- end }}
 {{- end }}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -88,7 +89,7 @@ func (s *Single) Handler(self agent.Report) http.Handler {
 		switch from, _ := netip.ParseAddrPort(request.RemoteAddr); {
 		case request.URL.Path == agent.LivePath:
 			s.report() // it returns unless the writer hangs with the lock
-		case request.URL.Path != agent.ReadyPath && from.Addr().IsLoopback():
+		case request.URL.Path != agent.ReadyPath && slices.Contains([]string{"127.0.0.1", "::1"}, from.Addr().Unmap().String()): // Istio passes on others from 127.0.0.6
 			mux.ServeHTTP(w, request)
 		case request.URL.Path != agent.ReadyPath:
 			w.WriteHeader(http.StatusForbidden)

@@ -65,7 +65,7 @@ type agentOptions struct {
 	place         store.Location
 	installedUID  string                 // the --cluster-uid of the installed agents
 	recorder      corev1.PodTemplateSpec // with --through-api, the installed agent's; empty if there is none
-	leavesOutAnew bool                   // --leave-out has noTypes
+	leavesOutAnew bool                   // --leave-out has backupcmd.NoTypes
 }
 
 // NewAgentCommand builds "kubectl etcd agent".

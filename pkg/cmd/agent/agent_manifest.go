@@ -202,11 +202,11 @@ func (o *manifestOptions) run(ctx context.Context, portGiven bool) error {
 		return o.printManifest([]runtime.Object{agent.DaemonSet(options)})
 	}
 	o.Warn(warning.Note(warning.Cost, "the agent's role can read every Secret; --leave-out keeps types out of the archive"))
-	objects := agent.NewRecorder(options).Objects()
-	if o.space == agent.RecorderNamespace { // any other one is the user's
-		objects = slices.Insert(objects, 0, runtime.Object(agent.RecorderNamespaceObject(o.space)))
+	// The manifest has no namespace, because deleting that would take the Secrets with it.
+	if lacks, err := agent.LacksNamespace(ctx, k.Client.CoreV1(), o.space); lacks && err == nil {
+		o.Warn(warning.Note(warning.Next, "create the namespace first: kubectl create namespace %s", command.Quote(o.space)))
 	}
-	return o.printManifest(objects)
+	return o.printManifest(agent.NewRecorder(options).Objects())
 }
 
 // keepProtection adds the rules and the keys of the agents that the manifest replaces. replaced is empty if there are none.

@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
+	backupcmd "github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/backup"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
@@ -23,9 +24,6 @@ import (
 )
 
 // This part of the package has what differs for the agent of --through-api, which needs no etcd and no node.
-
-// noTypes in --leave-out ends the list that the installed agent has.
-const noTypes = "none"
 
 // addThroughAPI adds the flag to a command that records nothing itself.
 func (o *agentOptions) addThroughAPI() {
@@ -114,12 +112,11 @@ func (o *agentOptions) recorderOptions(ctx context.Context, options agent.Option
 	if options.Image == "" {
 		return options, o.imageMissing()
 	}
-	given := slices.DeleteFunc(slices.Clone(o.LeaveOut), func(name string) bool { return name == noTypes || name == "" })
-	types, err := o.TypeNames(ctx, given)
+	types, err := o.TypeNames(ctx, o.LeaveOut)
 	if err != nil {
 		return options, err
 	}
-	o.leavesOutAnew, o.LeaveOut = slices.Contains(o.LeaveOut, noTypes), types
+	o.leavesOutAnew, o.LeaveOut = slices.Contains(o.LeaveOut, backupcmd.NoTypes), types
 	o.keepLeavingOut(&options, leftOutBy(o.recorder.Spec))
 	return options, nil
 }
@@ -133,12 +130,16 @@ func (o *agentOptions) keepLeavingOut(options *agent.Options, earlier []string) 
 	if i := slices.Index(options.Args, "--leave-out"); i >= 0 {
 		options.Args = slices.Delete(options.Args, i, i+2)
 	}
-	if len(o.LeaveOut) > 0 {
-		options.Args = append(options.Args, "--leave-out", strings.Join(o.LeaveOut, ","))
+	names := o.LeaveOut
+	if o.leavesOutAnew { // or else the agent would keep the archive's list
+		names = slices.Sorted(slices.Values(append(slices.Clone(names), backupcmd.NoTypes)))
+	}
+	if len(names) > 0 {
+		options.Args = append(options.Args, "--leave-out", strings.Join(names, ","))
 	}
 }
 
-// keepArchivesTypes lets a new agent leave out what the archive's last writer did.
+// keepArchivesTypes lets the plan for a new agent show what the archive's last writer has left out, which the agent will do too.
 func (o *installOptions) keepArchivesTypes(ctx context.Context, r *agent.Request) error {
 	if !o.ThroughAPI || r.Archive == nil || len(o.recorder.Spec.Containers) > 0 {
 		return nil
@@ -161,13 +162,13 @@ func (o *installOptions) keepArchivesTypes(ctx context.Context, r *agent.Request
 }
 
 func leftOutBy(pod corev1.PodSpec) []string {
-	return strings.FieldsFunc(agent.Flag(pod, "--leave-out"), func(r rune) bool { return r == ',' })
+	return slices.DeleteFunc(strings.Split(agent.Flag(pod, "--leave-out"), ","), func(name string) bool { return name == "" || name == backupcmd.NoTypes })
 }
 
 // work names what the agents do, for a plan's header.
 func (o *agentOptions) work(cluster discover.Cluster) string {
 	if o.ThroughAPI {
-		return "the recording of all objects"
+		return "the recording of the objects"
 	}
 	return fmt.Sprintf("the continuous backup of etcd %q", cluster.Name)
 }
@@ -200,9 +201,9 @@ func (o *installOptions) viewRecorder(s *render.Screen, p *agent.Plan) {
 
 // viewRecording ends the result of an installation.
 func (o *installOptions) viewRecording(s *render.Screen, r *agent.Result) {
-	recorded := "all changes are recorded in " + command.Quote(r.Backup.Archive)
+	recorded := "changes are recorded in " + command.Quote(r.Backup.Archive)
 	if len(r.Missing) > 0 {
-		s.Result(render.Warn, "incomplete", "changes are recorded in "+command.Quote(r.Backup.Archive)+", but see the warnings")
+		s.Result(render.Warn, "incomplete", recorded+", but see the warnings")
 		return
 	}
 	s.Result(render.Good, "ok", recorded+", for undo; this is no backup of etcd")

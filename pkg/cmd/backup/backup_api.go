@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -27,6 +28,9 @@ type RecordingFlags struct {
 	ThroughAPI bool
 	LeaveOut   []string
 }
+
+// NoTypes in --leave-out starts a new list. Otherwise the flag adds to what the archive leaves out so far.
+const NoTypes = "none"
 
 // AddRecording adds the flags.
 func (f *RecordingFlags) AddRecording(flags *pflag.FlagSet) {
@@ -65,6 +69,7 @@ func (o *Options) recordingConfig() (*rest.Config, error) {
 // TypeNames returns the full names of the types in --leave-out. It refuses one that the API server doesn't have: what was meant would
 // be recorded.
 func (o *Options) TypeNames(ctx context.Context, given []string) ([]string, error) {
+	given = slices.DeleteFunc(slices.Clone(given), func(name string) bool { return name == NoTypes || name == "" })
 	config, err := o.recordingConfig()
 	if err != nil || len(given) == 0 {
 		return nil, err
@@ -87,12 +92,14 @@ func (o *Options) openRecorder(ctx context.Context) (*apiserver.Recorder, error)
 	types, err := o.TypeNames(ctx, o.LeaveOut)
 	if unknown, is := errors.AsType[*apiserver.UnknownTypeError](err); is && o.InPod && strings.Contains(unknown.Type, ".") {
 		o.Warn(warning.Note(warning.State, "--leave-out: %v; it is left out if it gets one", unknown)) // a definition that is deleted must not stop the agent
-		types, err = o.LeaveOut, nil
+		types, err = slices.DeleteFunc(slices.Clone(o.LeaveOut), func(name string) bool { return name == NoTypes }), nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	recorder, err := apiserver.OpenRecorder(ctx, config, apiserver.RecordOptions{Namespace: *o.Kube.Namespace, LeaveOut: types})
+	recorder, err := apiserver.OpenRecorder(ctx, config, apiserver.RecordOptions{
+		Namespace: *o.Kube.Namespace, LeaveOut: types, OnlyThese: slices.Contains(o.LeaveOut, NoTypes),
+	})
 	refusal, forbidden := errors.AsType[*apiserver.ForbiddenError](err)
 	switch {
 	case !forbidden:

@@ -3,6 +3,8 @@ package inspect
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
@@ -11,6 +13,7 @@ import (
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/health/collect"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/top"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
 )
 
 // estimate reports on a hidden etcd, from the API server's metrics.
@@ -31,6 +34,11 @@ func (o *options) estimate(ctx context.Context, missing *discover.NotFoundError,
 	case storage.Value.Uncounted != "":
 		return result{}, command.WithHint(fmt.Errorf("etcd is hidden here, and %s", storage.Value.Uncounted), "try again in a few minutes: %s", rerun.Same())
 	default:
+		for _, resource := range slices.Sorted(maps.Keys(storage.Value.Objects)) {
+			if storage.Value.Objects[resource] < 0 {
+				o.Warn(warning.Shortfall("%s are missing, because the API server has failed to count them", resource))
+			}
+		}
 		return result{"the API server's metrics", top.Estimate(storage.Value.Measured, rows.Limit)}, nil
 	}
 }

@@ -22,6 +22,8 @@ import (
 type RecordOptions struct {
 	Namespace string   // the only one; empty for all, and the cluster-scoped types
 	LeaveOut  []string // types, by their plural, their kind, or their name with the group
+	// OnlyThese ends the list of the archive's earlier writer. Otherwise both count.
+	OnlyThese bool
 }
 
 // Recorder reads all objects and their changes for an archive. It needs only the rights list and watch, and keeps no values.
@@ -80,14 +82,15 @@ func TypeNames(ctx context.Context, config *rest.Config, given []string) (names 
 func OpenRecorder(ctx context.Context, config *rest.Config, o RecordOptions) (*Recorder, error) {
 	config = rest.CopyConfig(config)
 	config.Timeout, config.WarningHandler = 0, rest.NoWarnings{} // watches last, and deprecated types are recorded too
-	if err := rest.LoadTLSFiles(config); err != nil {
+	loaded := rest.CopyConfig(config)                            // client-go renews only the certificates that stay files
+	if err := rest.LoadTLSFiles(loaded); err != nil {
 		return nil, fmt.Errorf("read the kubeconfig's certificates: %w", err)
 	}
 	s, err := newSource(config, Options{Namespace: o.Namespace, Within: o.Namespace, OneState: true})
 	if err != nil {
 		return nil, err
 	}
-	r := &Recorder{options: o, source: s, server: config.CAData}
+	r := &Recorder{options: o, source: s, server: loaded.CAData}
 	if len(r.server) == 0 {
 		r.server = []byte(config.Host)
 	}
@@ -198,6 +201,15 @@ func (t *table) leftOut(cause error) past.LeftOut {
 		l.Failure = cause.Error()
 	}
 	return l
+}
+
+// KeepLeavingOut adds the types that an earlier writer has left out, and returns those that are new. Nothing else may run meanwhile.
+func (r *Recorder) KeepLeavingOut(earlier []string) (added []string) {
+	if !r.options.OnlyThese {
+		added = slices.DeleteFunc(slices.Clone(earlier), func(name string) bool { return slices.Contains(r.options.LeaveOut, name) })
+		r.options.LeaveOut = slices.Concat(r.options.LeaveOut, added)
+	}
+	return added
 }
 
 // Namespace returns the only one that is recorded, or "".

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -24,10 +25,17 @@ const (
 	discoverEvery = 30 * time.Second
 	// patienceWithType is how long a type may fail while the API server answers, before that is reported.
 	patienceWithType = 20 * time.Second
+	// patienceWithList applies instead while there is no error. Listing a type may take long, and Kubernetes 1.30 holds a watch back
+	// while its cache is not ready.
+	patienceWithList = 3 * time.Minute
+	// longestDelay is how long after the last moment at which all was recorded a change still gets about its true time.
+	longestDelay = 15 * time.Second
 )
 
 // ErrOtherHistory means that the API server no longer has the recorded cluster, or that it went back in time.
 var ErrOtherHistory = errors.New("the API server has another history than the recorded one")
+
+var errNoWatch = errors.New("their watch doesn't start")
 
 // RecordState is how a recording goes.
 type RecordState struct {
@@ -48,12 +56,14 @@ type recording struct {
 	discovered segment.Revision // at this revision, there were no other types than the followed and the left out ones
 	answers    time.Time        // since when the API server has answered; zero if it doesn't
 	reported   string
+	current    time.Time // when all was last known to be recorded, by the time of day, which also counts a suspended machine
 
 	mu        sync.Mutex
 	followers map[string]*follower // by their folders; nil before the first discovery
 	leftOut   []past.LeftOut       // by the last discovery
 	coverage  past.Coverage        // what was sent last
 	due       time.Time            // of the next discovery
+	redefined map[string]bool      // the names of the definitions that have changed since the last discovery
 	behind    bool                 // a type is about to be watched again
 }
 
@@ -62,6 +72,7 @@ type recording struct {
 func (r *Recorder) Changes(ctx context.Context, after segment.Progress, id segment.Identity, take func(segment.Record) error, report func(RecordState)) error {
 	c := &recording{Recorder: r, identity: id, report: report, entries: make(chan recorded), head: after.Revision, discovered: after.Revision, behind: true}
 	after.Time = after.Time.Round(0)
+	c.current, c.redefined = after.Time, map[string]bool{}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return c.supervise(ctx) })
 	group.Go(func() error { return c.collect(ctx, &sequence{clock: r.clusterTime, last: after}, take) })
@@ -79,7 +90,7 @@ func (c *recording) collect(ctx context.Context, q *sequence, take func(segment.
 		case e := <-c.entries:
 			q.add(e)
 			if strings.Contains(e.key, "/"+definitions+"/") {
-				c.locked(func() { c.due = time.Time{} })
+				c.locked(func() { c.due, c.redefined[path.Base(e.key)] = time.Time{}, true })
 			}
 			if !q.isFull() {
 				continue
@@ -176,9 +187,13 @@ func (c *recording) look(ctx context.Context) error {
 
 // discover starts the followers of new types, and ends those of types that are gone.
 func (c *recording) discover(ctx context.Context) error {
-	runs := func(t *table) bool { f := c.followers[t.folder]; return f != nil && !f.hasEnded() }
-	tables, leftOut, err := c.types(ctx, runs)
+	var redefined map[string]bool
+	c.locked(func() { redefined, c.redefined = c.redefined, map[string]bool{} })
+	hasChanged := func(t *table) bool { return redefined[t.resource.GroupResource().String()] }
+	stays := func(t *table) bool { f := c.followers[t.folder]; return f != nil && !f.hasEnded() && !hasChanged(t) }
+	tables, leftOut, err := c.types(ctx, stays)
 	if err != nil {
+		c.locked(func() { maps.Copy(c.redefined, redefined) })
 		return err
 	}
 	isIn := func(list []past.LeftOut, folder string) bool {
@@ -190,6 +205,9 @@ func (c *recording) discover(ctx context.Context) error {
 		if f == nil {
 			f = &follower{position: int64(c.discovered), unsent: isIn(c.leftOut, t.folder)}
 			f.isNew = c.followers != nil && !f.unsent
+		}
+		if f.done != nil && hasChanged(t) && f.resource != t.resource { // the old version may lack the new one's fields
+			f.stop()
 		}
 		if f.done == nil || f.hasEnded() {
 			c.start(ctx, f, t)
@@ -245,6 +263,8 @@ func (c *recording) review(ctx context.Context) (failing []past.LeftOut) {
 		case t == nil, f.hasEnded():
 		case t.err != nil && min(time.Since(t.since), time.Since(c.answers)) > patienceWithType:
 			leftOut = append(leftOut, f.leftOut(t.err))
+		case min(time.Since(t.since), time.Since(c.answers)) > patienceWithList:
+			leftOut = append(leftOut, f.leftOut(errNoWatch))
 		default:
 			behind = true
 		}
@@ -252,9 +272,22 @@ func (c *recording) review(ctx context.Context) (failing []past.LeftOut) {
 	c.locked(func() { c.behind = behind })
 	c.sendCoverage(ctx, leftOut, "")
 	if !behind {
+		c.noteDelay(ctx)
 		c.send(ctx, recorded{revision: c.head})
 	}
 	return slices.DeleteFunc(leftOut, func(l past.LeftOut) bool { return l.Failure == "" })
+}
+
+// noteDelay records a time in which changes were not seen as they happened. They have arrived since, but with the wrong time.
+func (c *recording) noteDelay(ctx context.Context) {
+	since := c.current
+	c.current = time.Now().Round(0)
+	if c.current.Sub(since) <= longestDelay {
+		return
+	}
+	coverage := past.Coverage{Namespace: c.options.Namespace, Delays: []past.Delay{{From: since.UTC(), To: c.current.UTC()}}}
+	c.locked(func() { coverage.LeftOut = c.coverage.LeftOut })
+	c.send(ctx, coverageEntry(coverage))
 }
 
 // sendCoverage records a gap in a type, or else what is left out, if that has changed.

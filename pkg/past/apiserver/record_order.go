@@ -58,7 +58,7 @@ func clockEntry(at time.Time) recorded {
 }
 
 func coverageEntry(c past.Coverage) recorded {
-	value, _ := json.Marshal(c) // it has only strings and booleans
+	value, _ := json.Marshal(c) // it has only strings, booleans and present times
 	return recorded{key: past.CoverageKey, value: value, listed: true}
 }
 

@@ -254,11 +254,11 @@ func (t *table) preferStored(ctx context.Context) {
 		if err != nil || len(list.Items) == 0 {
 			return err
 		}
-		definition := list.Items[0]
-		stored, _, _ := unstructured.NestedStringSlice(definition.Object, "status", "storedVersions")
-		for _, version := range stored { // the newest is last
-			if slices.Contains(t.versions, version) {
-				t.resource.Version = version
+		versions, _, _ := unstructured.NestedSlice(list.Items[0].Object, "spec", "versions")
+		for _, version := range versions {
+			fields, _ := version.(map[string]any)
+			if name := fmt.Sprint(fields["name"]); fields["storage"] == true && slices.Contains(t.versions, name) {
+				t.resource.Version = name
 			}
 		}
 		return nil

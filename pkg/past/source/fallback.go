@@ -99,6 +99,8 @@ func (s Spec) forgot(ctx context.Context, m Moment, cause error) bool {
 	switch notDeleted := errors.Is(cause, past.ErrNotDeleted); {
 	case notDeleted && m.IsZero():
 		return true
+	case notDeleted && m.revision > 0 && s.APIServer != nil: // a recording has the deletions of a gap at a later revision
+		return len(s.Archive.Identities) > 0
 	case notDeleted && m.deleted != "":
 		exists, err := intact(ctx, s.Etcd.Source, m.deleted, 0)
 		if err != nil {

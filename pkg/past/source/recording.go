@@ -116,14 +116,32 @@ func (l *lineage) recordedGapAt(m Moment) *recordedGap {
 // only a list may have them all. An object that was replaced is deleted one revision before the result.
 func (g recordedGap) firstFor(from Moment) (int64, error) {
 	switch {
-	case from.revision >= g.result()-1:
+	case from.revision >= g.result()-1, from.revision == g.Before+1:
 		return from.revision, nil
 	case from.orKept:
 		return g.Before + 1, nil
 	}
-	first := g.result() - 1
-	return 0, command.WithHints(
+	first := g.Before + 1 // the API server may still remember the result's revision, but not what led to it
+	return 0, beginsInGap(past.Delay{From: g.began, To: g.At}, from, rerun.Set("--since", rerun.From(&first)))
+}
+
+// checkDelays refuses a period that begins while a recording's writer was not current. Coverage may be nil.
+func checkDelays(c *past.Coverage, from Moment) error {
+	if c == nil || !from.hasTime() || from.orKept {
+		return nil
+	}
+	for _, d := range c.Delays {
+		if from.at.After(d.From) && from.at.Before(d.To) {
+			start := stamp(d.From)
+			return beginsInGap(d, from, rerun.Set("--since", rerun.From(&start)))
+		}
+	}
+	return nil
+}
+
+func beginsInGap(gap past.Delay, from Moment, whole rerun.Line) error {
+	return command.WithHint(
 		fmt.Errorf("the recording was interrupted from %s to %s, so it is not known which of those changes came after %s",
-			stamp(g.began), stamp(g.At), from.describe()),
-		command.Textf("to take them all, and see the plan first: %s", rerun.Set("--since", rerun.From(&first)).Without("--yes")))
+			stamp(gap.From), stamp(gap.To), from.describe()),
+		"to take them all, and see the plan first: %s", whole.Without("--yes"))
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -37,6 +38,7 @@ type recording struct {
 	stored  atomic.Int64 // the last revision in the archive
 	hasBase atomic.Bool
 	stop    func(os.Signal)
+	signal  func(os.Signal) error
 }
 
 func newRecording(t *testing.T) *recording {
@@ -59,6 +61,7 @@ func (c *cluster) record(t *testing.T, r *recording, flags ...string) {
 	r.hasBase.Store(false)
 	var reading sync.WaitGroup
 	reading.Go(func() { r.readLog(t, bufio.NewScanner(lines)) })
+	r.signal = writer.Process.Signal
 	r.stop = func(signal os.Signal) { stopWriter(writer, signal, &reading) }
 	t.Cleanup(func() {
 		stopWriter(writer, os.Kill, &reading)
@@ -151,7 +154,7 @@ func TestRecording(t *testing.T) {
 		c.awaitRecorded(t)
 		r.stop(os.Kill)
 		c.changeInGap(t, other, "b")
-		c.record(t, r, "--leave-out", "limitranges")
+		c.record(t, r) // the archive remembers what is left out
 		c.forgetRecorded(t)
 
 		c.letIn(t, p.story, 0)
@@ -159,6 +162,8 @@ func TestRecording(t *testing.T) {
 		c.checkGaps(t, intact)
 		c.checkFailingType(t, r)
 		c.checkNoBackup(t, r)
+		c.checkNewVersion(t)
+		c.checkDelay(t, r)
 	})
 }
 
@@ -233,6 +238,40 @@ func (c *cluster) checkFailingType(t *testing.T, r *recording) {
 	_, err = c.etcd.Delete(t.Context(), key)
 	must(t, err)
 	awaitVerdict("1")
+}
+
+// checkNewVersion gives a definition a new stored version with another field. An object that is then deleted comes back with it.
+func (c *cluster) checkNewVersion(t *testing.T) {
+	const (
+		definition = `{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "parts.example.org"},
+			"spec": {"group": "example.org", "scope": "Namespaced", "names": {"kind": "Part", "plural": "parts"}, "versions": [%s]}}`
+		version = `{"name": %q, "served": true, "storage": %t, "schema": {"openAPIV3Schema": {"type": "object", "properties": {%q: {"type": "string"}}}}}`
+	)
+	for _, versions := range []string{fmt.Sprintf(version, "v1", true, "old"), fmt.Sprintf(version+","+version, "v1", false, "old", "v2", true, "new")} {
+		c.Kubectl(t, "", "apply", "-f", c.file(t, fmt.Sprintf(definition, versions)))
+		time.Sleep(3 * pause)
+	}
+	c.Kubectl(t, "", "create", "-n", "gaps", "-f", c.file(t, `{"apiVersion": "example.org/v2", "kind": "Part", "metadata": {"name": "a"}, "new": "kept"}`))
+	c.Kubectl(t, "", "delete", "-n", "gaps", "parts", "a")
+	c.forgetRecorded(t)
+	c.run(t, "undelete", "parts/a", "-n", "gaps", "--yes")
+	if got := c.Kubectl(t, "", "get", "-n", "gaps", "parts.v2.example.org", "-o", "jsonpath={.items[*].new}"); got != "kept" {
+		t.Errorf("the new version's field is %q", got)
+	}
+}
+
+// checkDelay suspends the writer during a deletion. A period that begins after the deletion doesn't bring it back.
+func (c *cluster) checkDelay(t *testing.T, r *recording) {
+	must(t, r.signal(syscall.SIGSTOP))
+	c.Kubectl(t, "", "delete", "configmap", "meanwhile", "-n", "gaps")
+	time.Sleep(15 * time.Second)
+	since := time.Now().Format(time.RFC3339)
+	time.Sleep(3 * time.Second)
+	must(t, r.signal(syscall.SIGCONT))
+	time.Sleep(3 * time.Second)
+	if out, ok := c.run(t, "undo", "--since", since, "-n", "gaps", "--dry-run"); ok || !strings.Contains(out, "was interrupted from") {
+		t.Error("a period begins while the writer saw nothing")
+	}
 }
 
 var recordingOK = regexp.MustCompile(`(?m)^recording_kubectl_etcd_backup_ok\S* (\d)`)
