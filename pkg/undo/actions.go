@@ -156,7 +156,7 @@ func (u *undeleter) planActions(ctx context.Context) (_ *planner.Plan, err error
 	if err != nil {
 		return nil, err
 	}
-	if len(u.selected.Actions)+len(u.selected.Undated)+len(u.selected.Undos) == 0 {
+	if len(u.selected.Actions)+len(u.selected.Undated)+len(u.selected.Undos)+len(u.selected.Outside) == 0 {
 		return nil, errNothingMatches
 	}
 	input := planner.Input{Target: u.Target, Then: u.then, Running: u.running, Revision: u.deletions.To}
@@ -184,6 +184,10 @@ func (u *undeleter) noteActions(ctx context.Context, plan *planner.Plan) {
 	for _, o := range u.selected.Unreturned {
 		plan.Notes = planner.AddNote(plan.Notes, planner.Object{Object: o},
 			"stays deleted because it has a controller, but that has not created it again; undelete brings it back by its name")
+	}
+	for _, a := range u.selected.Outside {
+		u.User.Warn(warning.Shortfall("some objects stay deleted, because they went with one that the names, -n or -l leave out; to undo that too: %s",
+			u.withSource("undo", string(a.ID))))
 	}
 	for _, a := range u.selected.Neighbors {
 		u.User.Warn(warning.Note(warning.Scope, "the same client wrote %s within seconds; if that was the same command, undo it too: %s",

@@ -101,11 +101,12 @@ func (u *undeleter) planSteps(ctx context.Context, plan *planner.Plan, steps []c
 	u.cluster = &change.Cluster{Resource: api.Resource, Types: discovery.NewDiscoveryClient(core.RESTClient()).ServerPreferredResources, Names: names}
 	u.User.Step("comparing " + etcd.Count(len(steps), "object") + " with the cluster")
 	plan.Steps, err = u.cluster.Plan(ctx, steps, o)
-	stepped, redone := map[registry.Object]bool{}, map[string]bool{}
+	plan.Stepped = map[registry.Object]bool{}
 	for _, s := range steps {
-		stepped[s.Object.Object] = true
+		plan.Stepped[s.Object.Object] = true
 	}
-	plan.Left = slices.DeleteFunc(plan.Left, func(left planner.Left) bool { return left.Reason.HasSuccessor() && stepped[left.Object.Object] })
+	plan.Left = slices.DeleteFunc(plan.Left, func(left planner.Left) bool { return left.Reason.HasSuccessor() && plan.Stepped[left.Object.Object] })
+	redone := map[string]bool{}
 	for _, s := range plan.Steps {
 		if s.IsRunningRelease() {
 			if !u.DryRun && !u.HelmStopped {

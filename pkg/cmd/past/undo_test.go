@@ -75,6 +75,23 @@ func TestUndoOfAPeriodRefusesANameInSeveralNamespaces(t *testing.T) {
 	s.wantColor("green", "a")
 }
 
+func TestUndoOfANamespaceNamesWhatWentWithADefinition(t *testing.T) {
+	s := newStage(t)
+	const definition, widget = "apiextensions.k8s.io/customresourcedefinitions/widgets.example.com", "example.com/widgets/default/a"
+	s.put(definition)
+	s.put(widget)
+	s.paint("green", "a", "b")
+	since := s.remove("configmaps/default/b")
+	s.paint("red", "a")
+	s.pass(time.Minute)
+	s.mark(definition)
+	s.remove(widget, definition)
+	s.serve(server{uid: ownUID})
+	out := s.says(1, fmt.Sprintf("undo --since rev:%d -n default --yes", since+1), "some objects stay deleted")
+	s.wantColor("green", "a")
+	s.says(0, "undo "+regexp.MustCompile(`too:\s+kubectl etcd undo (\w+)`).FindStringSubmatch(out)[1]+" --dry-run", "widgets")
+}
+
 func TestRevertTakesSeveralObjects(t *testing.T) {
 	s := newStage(t)
 	s.paint("green", "a", "b", "c", "gone", "untouched")

@@ -151,6 +151,8 @@ type Selected struct {
 	Neighbors []Action
 	// Unreturned were deleted in the period. They are left out because they have a controller, which has not created them again.
 	Unreturned []registry.Object
+	// Outside are the actions that have deleted objects of the filter by deleting another, such as their namespace or their definition.
+	Outside []Action
 	// Cut means that the history begins just before the first write, so the beginning of its action may be missing.
 	Cut bool
 }
@@ -202,14 +204,33 @@ func (l *Log) Select(id ActionID, f Filter, since time.Time) (*Selected, error) 
 	if id != "" {
 		return s, nil
 	}
+	l.findMissing(s, chosen, f)
+	return s, checkAmbiguous(s.Lives, f.Names)
+}
+
+// findMissing notes the objects of a filter that were deleted in its period, and that taking back its own writes doesn't bring back.
+func (l *Log) findMissing(s *Selected, chosen map[*Write]bool, f Filter) {
+	means := func(d *deletion) bool { return f.narrows(d) && (f.Names == nil || slices.ContainsFunc(f.Names, d.has)) }
+	causes := map[*deletion]bool{}
 	for _, d := range l.deletions {
-		hasName := f.Names == nil || slices.ContainsFunc(f.Names, d.has)
-		meant := f.hasRevision(d.began) && f.narrows(d) && hasName
-		if meant && d.onlyControlled() && d.isAbsent() {
+		if !f.hasRevision(d.began) || !means(d) || !d.isAbsent() {
+			continue
+		}
+		if d.onlyControlled() {
 			s.Unreturned = append(s.Unreturned, d.Object)
 		}
+		root := d.root()
+		isLoss := d.value.CreateRevision < f.Since && !d.isRebuilt() && !d.isReplaceable()
+		if _, returns := s.Deletions.Only[root.key]; isLoss && !returns && !means(root) {
+			causes[root] = true
+		}
 	}
-	return s, checkAmbiguous(s.Lives, f.Names)
+	for _, a := range slices.Backward(l.actions) {
+		if slices.ContainsFunc(a.writes, func(w *Write) bool { return chosen[w] && causes[w.deletion] }) {
+			summary, _ := l.summarize(a, a.writes, Filter{})
+			s.Outside = append(s.Outside, summary)
+		}
+	}
 }
 
 // checkAmbiguous returns an error if a name means objects in several namespaces.

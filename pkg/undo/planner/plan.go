@@ -48,6 +48,8 @@ type Plan struct {
 	// Actions are those that an undo takes back. Steps are for the objects that exist, or come back first.
 	Actions []history.Action `json:"actions,omitempty"`
 	Steps   []change.Step    `json:"steps,omitempty"`
+	// Stepped are the objects that an undo gives an earlier content than the last one, including those that already have it.
+	Stepped map[registry.Object]bool `json:"-"`
 
 	Cautions Cautions `json:"-"`
 	// At is the time of the state that comes back, if the user has named one, or if it is from a backup. ByRevision
@@ -80,12 +82,8 @@ func (w *world) decide(ctx context.Context, p *Plan) error {
 // StillDeleted returns what doesn't exist after the write, or exists with other content. Of the objects that the
 // user hasn't named, it leaves out those that would be gone without the deletion too. conflicts are those of the writer.
 func (p *Plan) StillDeleted(conflicts ...Left) []Left {
-	stepped := map[registry.Object]bool{}
-	for _, s := range p.Steps {
-		stepped[s.Object.Object] = true
-	}
 	return slices.DeleteFunc(slices.Concat(p.Left, conflicts), func(left Left) bool {
-		changesBack := left.Reason.HasSuccessor() && stepped[left.Object.Object]
+		changesBack := left.Reason.HasSuccessor() && p.Stepped[left.Object.Object]
 		over := left.Reason.IsOver() && !p.Target.Is(left.Object.Object)
 		return changesBack || over || left.Reason.Code == reason.ExistsAgain
 	})
