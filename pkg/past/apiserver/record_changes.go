@@ -61,7 +61,7 @@ type recording struct {
 	mu        sync.Mutex
 	followers map[string]*follower // by their folders; nil before the first discovery
 	leftOut   []past.LeftOut       // by the last discovery
-	coverage  past.Coverage        // what was sent last
+	sent      []past.LeftOut       // as the recording has them
 	due       time.Time            // of the next discovery
 	redefined map[string]bool      // the names of the definitions that have changed since the last discovery
 	behind    bool                 // a type is about to be watched again
@@ -230,7 +230,9 @@ func (c *recording) discover(ctx context.Context) error {
 
 func (c *recording) start(ctx context.Context, f *follower, t *table) {
 	f.table, f.out, f.sizes, f.done = t, c.entries, &c.sizes, make(chan struct{})
-	f.gap = func(name string) { c.sendCoverage(ctx, nil, name) }
+	f.gap = func(name string, revision int64) {
+		c.sendLoss(ctx, past.Coverage{Gaps: []string{name}}, segment.Revision(revision))
+	}
 	f.trouble.Store(&trouble{since: time.Now()})
 	running, cancel := context.WithCancel(ctx)
 	f.cancel = cancel
@@ -270,7 +272,7 @@ func (c *recording) review(ctx context.Context) (failing []past.LeftOut) {
 		}
 	}
 	c.locked(func() { c.behind = behind })
-	c.sendCoverage(ctx, leftOut, "")
+	c.sendLeftOut(ctx, leftOut)
 	if !behind {
 		c.noteDelay(ctx)
 		c.send(ctx, recorded{revision: c.head})
@@ -282,28 +284,28 @@ func (c *recording) review(ctx context.Context) (failing []past.LeftOut) {
 func (c *recording) noteDelay(ctx context.Context) {
 	since := c.current
 	c.current = time.Now().Round(0)
-	if c.current.Sub(since) <= longestDelay {
-		return
+	if c.current.Sub(since) > longestDelay {
+		c.sendLoss(ctx, past.Coverage{Delays: []past.Delay{{From: since.UTC(), To: c.current.UTC()}}}, c.head)
 	}
-	coverage := past.Coverage{Namespace: c.options.Namespace, Delays: []past.Delay{{From: since.UTC(), To: c.current.UTC()}}}
-	c.locked(func() { coverage.LeftOut = c.coverage.LeftOut })
-	c.send(ctx, coverageEntry(coverage))
 }
 
-// sendCoverage records a gap in a type, or else what is left out, if that has changed.
-func (c *recording) sendCoverage(ctx context.Context, leftOut []past.LeftOut, gap string) {
-	var coverage past.Coverage
-	changed := gap != ""
+// sendLoss records a gap or a delay that has ended at a revision.
+func (c *recording) sendLoss(ctx context.Context, loss past.Coverage, end segment.Revision) {
+	c.locked(func() { loss.Namespace, loss.LeftOut = c.options.Namespace, c.sent })
+	e := coverageEntry(loss)
+	e.revision = end
+	c.send(ctx, e)
+}
+
+// sendLeftOut records which types are left out, if that has changed.
+func (c *recording) sendLeftOut(ctx context.Context, leftOut []past.LeftOut) {
+	changed := false
 	c.locked(func() {
-		if gap == "" {
-			changed = !slices.EqualFunc(leftOut, c.coverage.LeftOut, func(a, b past.LeftOut) bool { return a.Keys == b.Keys })
-			c.coverage.LeftOut = slices.Clone(leftOut)
-		}
-		coverage = c.coverage
+		changed = !slices.EqualFunc(leftOut, c.sent, func(a, b past.LeftOut) bool { return a.Keys == b.Keys })
+		c.sent = slices.Clone(leftOut)
 	})
-	coverage.Namespace, coverage.Gaps = c.options.Namespace, strings.Fields(gap)
 	if changed {
-		c.send(ctx, coverageEntry(coverage))
+		c.send(ctx, coverageEntry(past.Coverage{Namespace: c.options.Namespace, LeftOut: leftOut}))
 	}
 }
 

@@ -31,7 +31,7 @@ type follower struct {
 	*table
 	out   chan<- recorded
 	sizes *seenSizes
-	gap   func(name string) // is called before differences that a list has shown
+	gap   func(name string, revision int64) // is called after the differences that a list at that revision has shown
 
 	position int64                 // all changes up to this revision were sent
 	objects  map[string]knownState // by key; nil before the first list
@@ -224,7 +224,7 @@ func (f *follower) catchUp(ctx context.Context, revision int64) error {
 		}
 	}
 	if len(differing) > 0 || len(objects) != len(f.objects) {
-		f.gap(f.name())
+		defer f.gap(f.name(), revision) // a period that begins anywhere before that has the gap
 	}
 	if err := f.sendValues(ctx, differing, revision); err != nil {
 		return err

@@ -34,6 +34,9 @@ func (a archiveReader) open(ctx context.Context, m Moment) (_ *State, err error)
 		return nil, err
 	}
 	defer p.Close() //nolint:errcheck // only read
+	if err := p.checkRecordedAt(ctx, m); err != nil {
+		return nil, err
+	}
 	var records *past.Records
 	err = p.WithBase(ctx, func() (err error) {
 		records, err = past.OpenArchive(ctx, p.Archive, p.ReadPlan, scratch)

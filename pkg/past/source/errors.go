@@ -159,8 +159,8 @@ func (e *SeveralTimelinesError) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// BetweenTimelinesError means that a time or a revision is after the end of one timeline, and before the next. It wraps
-// store.ErrNoBase.
+// BetweenTimelinesError means that a time or a revision is after the end of one timeline, and before the next, or in an
+// interruption of a recording. It wraps store.ErrNoBase.
 type BetweenTimelinesError struct {
 	At             time.Time // zero if Revision was asked for
 	Revision       int64

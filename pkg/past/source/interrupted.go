@@ -19,7 +19,7 @@ const catchingUp = 30 * time.Second
 // plan is [archive.Plan] for a moment. If a time lies in an interruption of the writer, the Leases among the missed changes date those.
 func (t *timeline) plan(ctx context.Context, m Moment) (*archive.ReadPlan, error) {
 	plan, err := archive.Plan(ctx, t.Archive, t.contents, m.when())
-	if err != nil || !m.hasTime() {
+	if err != nil || !m.hasTime() || t.contents.Timeline.ID.IsRecording() { // a recording's clock shows only when a change arrived
 		return plan, err
 	}
 	missed, err := plan.InterruptionAt(ctx, t.Archive, m.at)

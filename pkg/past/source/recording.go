@@ -122,26 +122,41 @@ func (g recordedGap) firstFor(from Moment) (int64, error) {
 		return g.Before + 1, nil
 	}
 	first := g.Before + 1 // the API server may still remember the result's revision, but not what led to it
-	return 0, beginsInGap(past.Delay{From: g.began, To: g.At}, from, rerun.Set("--since", rerun.From(&first)))
+	return 0, limitInGap(past.Delay{From: g.began, To: g.At}, from, rerun.Set("--since", rerun.From(&first)))
 }
 
-// checkDelays refuses a period that begins while a recording's writer was not current. Coverage may be nil.
-func checkDelays(c *past.Coverage, from Moment) error {
-	if c == nil || !from.hasTime() || from.orKept {
+// checkDelays refuses a period that begins or ends while a recording's writer was not current. Coverage may be nil.
+func checkDelays(c *past.Coverage, from, to Moment) error {
+	if c == nil {
 		return nil
 	}
 	for _, d := range c.Delays {
-		if from.at.After(d.From) && from.at.Before(d.To) {
-			start := stamp(d.From)
-			return beginsInGap(d, from, rerun.Set("--since", rerun.From(&start)))
+		isIn := func(m Moment) bool { return m.hasTime() && !m.orKept && m.at.After(d.From) && m.at.Before(d.To) }
+		switch start, end := stamp(d.From), stamp(d.To.Add(time.Second)); {
+		case isIn(from):
+			return limitInGap(d, from, rerun.Set("--since", rerun.From(&start)))
+		case isIn(to):
+			return limitInGap(d, to, rerun.Set("--until", rerun.From(&end)))
 		}
 	}
 	return nil
 }
 
-func beginsInGap(gap past.Delay, from Moment, whole rerun.Line) error {
+// checkRecordedAt refuses the state of a recording at a time at which its writer saw no changes.
+func (p *Plan) checkRecordedAt(ctx context.Context, m Moment) error {
+	if !p.Timeline.ID.IsRecording() || !m.hasTime() || m.orKept {
+		return nil
+	}
+	missed, err := p.InterruptionAt(ctx, p.Archive, m.at)
+	if missed == nil {
+		return err
+	}
+	return &BetweenTimelinesError{At: m.at, Last: p.Revision, Until: missed.From, Resumed: missed.Until}
+}
+
+func limitInGap(gap past.Delay, limit Moment, whole rerun.Line) error {
 	return command.WithHint(
 		fmt.Errorf("the recording was interrupted from %s to %s, so it is not known which of those changes came after %s",
-			stamp(gap.From), stamp(gap.To), from.describe()),
+			stamp(gap.From), stamp(gap.To), limit.describe()),
 		"to take them all, and see the plan first: %s", whole.Without("--yes"))
 }

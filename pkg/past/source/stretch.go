@@ -74,7 +74,7 @@ func (s Spec) openStretch(ctx context.Context, r reader, from, to Moment) (stret
 		err = s.readCoverage(ctx, stretch.State, stretch.First)
 	}
 	if err == nil {
-		err = checkDelays(stretch.Coverage, from)
+		err = checkDelays(stretch.Coverage, from, to)
 	}
 	if stretch.Gap && stretch.Coverage != nil { // a recording has the result of all changes in its gaps
 		stretch.Gap, stretch.Coverage.Gaps = false, []string{AllTypes}

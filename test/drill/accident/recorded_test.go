@@ -161,9 +161,10 @@ func TestRecording(t *testing.T) {
 		c.undo(t, p, c.newestAction(t, p, "--since", "1h"), false, want)
 		c.checkGaps(t, intact)
 		c.checkFailingType(t, r)
-		c.checkNoBackup(t, r)
 		c.checkNewVersion(t)
 		c.checkDelay(t, r)
+		c.checkFurtherBack(t)
+		c.checkNoBackup(t, r)
 	})
 }
 
@@ -271,6 +272,29 @@ func (c *cluster) checkDelay(t *testing.T, r *recording) {
 	time.Sleep(3 * time.Second)
 	if out, ok := c.run(t, "undo", "--since", since, "-n", "gaps", "--dry-run"); ok || !strings.Contains(out, "was interrupted from") {
 		t.Error("a period begins while the writer saw nothing")
+	}
+	if out, ok := c.run(t, "diff", "--at", since, "-n", "gaps"); ok || !strings.Contains(out, "is not in the archive") {
+		t.Error("diff shows a state that the writer has not seen")
+	}
+}
+
+// checkFurtherBack undoes a period, and then a longer one. What the first undo has brought back and changed back is no obstacle.
+func (c *cluster) checkFurtherBack(t *testing.T) {
+	var starts []int64
+	for _, lines := range [][]string{{"delete secret deleted-a"}, {`patch configmap changed-a -p {"data":{"v":"new"}}`, "delete configmap changed-a"}} {
+		starts = append(starts, c.advance(t))
+		for _, line := range lines {
+			c.Kubectl(t, "", append(strings.Fields(line), "-n", "gaps")...)
+			time.Sleep(pause)
+		}
+	}
+	for _, start := range slices.Backward(starts) {
+		if _, ok := c.run(t, "undo", "--since", fmt.Sprint(start), "-n", "gaps", "--yes"); !ok {
+			t.Errorf("the undo since revision %d has failed", start)
+		}
+	}
+	if got := c.Kubectl(t, "", "get", "configmap/changed-a", "secret/deleted-a", "-n", "gaps", "-o", "jsonpath={.items[*].data.v}"); got != "old b2xk" {
+		t.Errorf("the values are %q", got)
 	}
 }
 
