@@ -232,6 +232,19 @@ func TestWritesAreGroupedIntoActions(t *testing.T) {
 			const controller = `"managedFields": [{"manager": "kube-controller-manager", "operation": "Update", "time": "2100-01-01T00:00:00Z"}, `
 			s.PutValue(pathOf("configmaps/a"), strings.Replace(s.Stored[pathOf("configmaps/a")], `"managedFields": [`, controller, 1))
 		}, []string{"one +a", " -a", "kubectl-etcd +a"}},
+		"an uninstall after the undo of another": {func(s *story) {
+			s.record(1, "pending-install")
+			s.write("helm", installed, "configmaps/a")
+			s.record(1, "deployed")
+			for range 2 {
+				s.wait(20)
+				s.record(1, "uninstalling")
+				s.Delete(pathOf("configmaps/a"), pathOf("secrets/sh.helm.release.v1.r.v1"))
+				s.wait(20)
+				s.write("kubectl-etcd", installed, "configmaps/a")
+				s.write("kubectl-etcd", "", "secrets/sh.helm.release.v1.r.v1")
+			}
+		}, []string{"helm +v1 +a", "helm -v1 -a", "kubectl-etcd +a +v1", "helm -v1 -a", "kubectl-etcd +a +v1"}},
 		"an installation that Helm takes back": {func(s *story) {
 			s.write("one", installed, "configmaps/a")
 			s.wait(6)

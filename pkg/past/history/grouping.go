@@ -298,6 +298,7 @@ func (g *grouping) helmOperation(w *Write) *action {
 	of, version := recordOf(w.Object.Object)
 	switch {
 	case w.Client == apiwrite.FieldManager:
+		delete(g.running, of) // what Helm does after an undo of its record is another operation
 		return nil
 	case version > 0:
 		return g.helmRecord(of, w)
