@@ -118,7 +118,8 @@ func (u *undeleter) listing() *Deletions {
 // the archive, and then in its older backups. After an error, the list has what was read before.
 func (u *undeleter) search(ctx context.Context, stretch *source.Stretch) (list *Deletions, err error) {
 	list = u.listing()
-	if u.running && u.looksFurther(list) && u.deletions.From > 1 {
+	cutOff := u.At.IsZero() && len(list.Begun) > 0 && len(list.Accidents) == 0 // the archive has how that began
+	if further := cutOff || u.looksFurther(list); further && u.running && u.deletions.From > 1 {
 		archived, err := u.readArchiveToo(ctx)
 		if archived == nil {
 			list.Partial = err != nil

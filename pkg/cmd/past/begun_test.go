@@ -110,3 +110,17 @@ func TestNoNameIsSuggestedThatWasTyped(t *testing.T) {
 		t.Error(all)
 	}
 }
+
+func TestListReadsTheArchiveForADeletionBeforeTheHistory(t *testing.T) {
+	s := newStage(t)
+	s.put("namespaces/shop")
+	s.put("configmaps/shop/settings")
+	archive := s.newArchive()
+	s.mark("namespaces/shop")
+	s.capture(archive, s.remove("configmaps/shop/settings"))
+	s.pass(time.Minute)
+	s.compact()
+	s.remove("namespaces/shop")
+	s.environment["KUBECTL_ETCD_ARCHIVE"] = archive
+	s.says(0, "undelete", "missing: 2 objects")
+}
