@@ -112,7 +112,8 @@ func (in *Installer) writer(ctx context.Context, p *Plan, set podSet, result *Re
 		return Agent{}, err
 	}
 	pods = slices.DeleteFunc(pods, func(pod corev1.Pod) bool {
-		return !set.isCurrent(pod) || pod.DeletionTimestamp != nil || slices.Contains(p.LeftOut, nodeOf(pod)) && !hasCondition(pod, corev1.PodReady)
+		absent := slices.Contains(p.LeftOut, nodeOf(pod)) && !hasCondition(pod, corev1.PodReady)
+		return !set.isCurrent(pod) || pod.DeletionTimestamp != nil || absent
 	})
 	result.Backup = Judge(Ask(ctx, in.Dial, pods, deadline.Scale(ctx, askLimit)))[0]
 	result.Backup.Recording = p.ThroughAPI

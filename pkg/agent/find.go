@@ -47,7 +47,9 @@ func (e Etcd) Pods(ctx context.Context, client coreclient.PodsGetter) ([]corev1.
 			_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
 			system := pod.Namespace == metav1.NamespaceSystem
 			trusted := system || pod.Spec.HostNetwork && slices.Contains(e.Nodes, nodeOf(pod))
-			return mirror || !trusted || isOver(pod) || system && namespace == metav1.NamespaceAll
+			listedBefore := system && namespace == metav1.NamespaceAll
+			unfit := mirror || !trusted || isOver(pod)
+			return unfit || listedBefore
 		}), nil
 	}
 	pods, err := list(metav1.NamespaceSystem, "")

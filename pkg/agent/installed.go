@@ -134,7 +134,8 @@ func (in *Installer) Find(ctx context.Context, namespace, name string) (i Instal
 	if deployment != nil && deployment.Labels[nameLabel] == appName {
 		return i, ErrDeployment
 	}
-	if i.Defrag, err = get(ctx, in.Client.BatchV1().CronJobs(namespace), defragName(name)); err != nil {
+	i.Defrag, err = get(ctx, in.Client.BatchV1().CronJobs(namespace), defragName(name))
+	if err != nil {
 		return i, err
 	}
 	if i.Defrag != nil && i.Defrag.Labels[managedLabel] != managedBy {

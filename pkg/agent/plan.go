@@ -108,7 +108,10 @@ func (in *Installer) Plan(ctx context.Context, r Request, installed Installed) (
 	dryRun := []string{metav1.DryRunAll}
 	if !p.ThroughAPI {
 		_, err = in.applyAgents(ctx, p, dryRun)
-	} else if p.CreatesNamespace, err = LacksNamespace(ctx, in.Client.CoreV1(), p.Namespace); err == nil {
+		return p, err
+	}
+	p.CreatesNamespace, err = LacksNamespace(ctx, in.Client.CoreV1(), p.Namespace)
+	if err == nil {
 		_, err = in.applyRecorder(ctx, p, dryRun)
 	}
 	return p, err

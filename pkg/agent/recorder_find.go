@@ -98,16 +98,20 @@ func (in *Installer) FindRecorder(ctx context.Context, namespace, name string) (
 	defer cancel()
 	i = Installed{Namespace: namespace, Name: name}
 	r := &i.Recorder
-	if r.Deployment, err = get(ctx, in.Client.AppsV1().Deployments(namespace), name); err != nil {
+	r.Deployment, err = get(ctx, in.Client.AppsV1().Deployments(namespace), name)
+	if err != nil {
 		return i, err
 	}
-	if r.Binding, err = get(ctx, in.Roles.ClusterRoleBindings(), name); err != nil {
+	r.Binding, err = get(ctx, in.Roles.ClusterRoleBindings(), name)
+	if err != nil {
 		return i, err
 	}
-	if r.Role, err = get(ctx, in.Roles.ClusterRoles(), name); err != nil {
+	r.Role, err = get(ctx, in.Roles.ClusterRoles(), name)
+	if err != nil {
 		return i, err
 	}
-	if r.Account, err = get(ctx, in.Client.CoreV1().ServiceAccounts(namespace), name); err != nil {
+	r.Account, err = get(ctx, in.Client.CoreV1().ServiceAccounts(namespace), name)
+	if err != nil {
 		return i, err
 	}
 	if r.Account != nil && r.Account.Labels[nameLabel] != RecorderName {

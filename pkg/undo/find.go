@@ -80,8 +80,9 @@ func (u *undeleter) openLog(ctx context.Context, use func() error) (*source.Stre
 // preferArchive returns [past.ErrForgotten] if the API server has only a part of the changes since the user's start, and the user's key
 // leads to an archive.
 func (u *undeleter) preferArchive(ctx context.Context, stretch *source.Stretch) error {
-	asked := u.Undoes && u.readsAPIServer() && stretch.First > 0 && len(u.Spec.Archive.Identities) > 0
-	if !asked || len(u.APIServer.Forgotten(stretch.First-1, u.namespacesAsked()...))+len(u.APIServer.Gaps(stretch.First-1)) == 0 {
+	hasKey := len(u.Spec.Archive.Identities) > 0
+	asked := u.Undoes && hasKey && stretch.First > 0
+	if !asked || !u.readsAPIServer() || len(u.APIServer.Forgotten(stretch.First-1, u.namespacesAsked()...))+len(u.APIServer.Gaps(stretch.First-1)) == 0 {
 		return nil
 	}
 	if _, err := source.FindArchive(ctx, u.Spec); err != nil { // the result then names the gaps

@@ -89,8 +89,8 @@ func (s *Single) Handler(self agent.Report) http.Handler {
 		switch from, _ := netip.ParseAddrPort(request.RemoteAddr); {
 		case request.URL.Path == agent.LivePath:
 			s.report() // it returns unless the writer hangs with the lock
-		case request.URL.Path != agent.ReadyPath && slices.Contains([]string{"127.0.0.1", "::1"}, from.Addr().Unmap().String()): // Istio passes on others from 127.0.0.6
-			mux.ServeHTTP(w, request)
+		case request.URL.Path != agent.ReadyPath && slices.Contains([]string{"127.0.0.1", "::1"}, from.Addr().Unmap().String()):
+			mux.ServeHTTP(w, request) // not for all of 127.0.0.0/8: Istio passes on the requests of others from 127.0.0.6
 		case request.URL.Path != agent.ReadyPath:
 			w.WriteHeader(http.StatusForbidden)
 		case !s.recorderReport(self).Ready:

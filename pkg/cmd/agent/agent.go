@@ -163,7 +163,9 @@ func (o *agentOptions) parsePlace(fix command.Text) (err error) {
 	if err != nil {
 		return err
 	}
-	if folder := o.place.Folder(); folder != "" && !o.ThroughAPI && (!path.IsAbs(folder) || path.Clean(folder) == "/") {
+	folder := o.place.Folder()
+	belowRoot := path.IsAbs(folder) && path.Clean(folder) != "/"
+	if folder != "" && !o.ThroughAPI && !belowRoot {
 		return cli.Usagef("%s is a folder on the nodes: use an absolute path below /, such as /mnt/backups", folder).Hints(fix)
 	}
 	return nil

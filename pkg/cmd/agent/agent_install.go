@@ -232,7 +232,8 @@ func (o *installOptions) request(ctx context.Context, site *agentSite) (r agent.
 
 // mayCopy reports whether the program is copied to the nodes if they can't pull the image.
 func (o *installOptions) mayCopy(site *agentSite) bool {
-	return !o.ThroughAPI && !o.flags.Changed("image") && (!site.nodes.Replaced || o.force)
+	lasts := !site.nodes.Replaced || o.force
+	return !o.ThroughAPI && !o.flags.Changed("image") && lasts
 }
 
 // secretVariables names the keys of each kind of store in an agent's Secret.

@@ -81,7 +81,8 @@ func (o *agentOptions) nameRecorder(ctx context.Context, k *connect.Kubernetes) 
 	found := 0
 	name, space := o.name, o.space
 	for _, d := range all {
-		if (!named || d.Name == name) && (!placed || d.Namespace == space) {
+		hasName, inPlace := !named || d.Name == name, !placed || d.Namespace == space
+		if hasName && inPlace {
 			found, o.name, o.space, o.recorder = found+1, d.Name, d.Namespace, d.Spec.Template
 		}
 	}

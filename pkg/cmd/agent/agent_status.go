@@ -103,7 +103,8 @@ func (o *agentStatusOptions) run(ctx context.Context) error {
 	case hidden && !installed && !cli.IsHidden(unfound):
 		return unfound
 	case hidden && o.prove:
-		return cli.RunThis(cli.Usagef("a recording has no proof, because the API server gives no hash to compare it with; verify reads it back"), rerun.Without("--prove"))
+		return cli.RunThis(cli.Usagef("a recording has no proof, because the API server gives no hash to compare it with; verify reads it back"),
+			rerun.Without("--prove"))
 	case hidden, installed && o.Name == "":
 		backups = append(backups, recordings...)
 	}

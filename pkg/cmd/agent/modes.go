@@ -60,7 +60,8 @@ func declareManifest(s *cli.Session, c *cobra.Command) {
 		cli.Mode{Name: "without --alerts", On: cli.Without("alerts"), Uses: "image"},
 		cli.Mode{Name: "without --alerts and --through-api", On: cli.Without("alerts through-api"), Uses: "defrag node"},
 		cli.Mode{Name: "with --defrag", On: cli.With("defrag"), Uses: cronJobFlags, Refuses: "archive"},
-		cli.Mode{Name: "without --alerts and --defrag", On: cli.Without("alerts defrag"), Uses: "follow sign through-api trusted-writer " + daemonFlags + " " + podFlags},
+		cli.Mode{Name: "without --alerts and --defrag", On: cli.Without("alerts defrag"),
+			Uses: "follow sign through-api trusted-writer " + daemonFlags + " " + podFlags},
 		cli.Mode{Name: "for the backup of an etcd", On: cli.Without("alerts defrag through-api"), Uses: "node-files-folder " + etcdFlags},
 		cli.Mode{Name: "with a folder as archive, and without --node", Uses: "shared-folder", On: func(l cli.Line) bool {
 			return !l.Has("alerts defrag node") && namesFolder(l)

@@ -45,7 +45,8 @@ func (s *Session) findArchive(ctx context.Context, spec *source.Spec) error {
 // Otherwise it returns failure.
 func (s *Session) ArchiveInstead(ctx context.Context, spec *source.Spec, failure error) error {
 	hasKey := s.Given("identity") || IsHidden(failure) && len(spec.Archive.Identities) > 0
-	if !hasKey || ctx.Err() != nil || has[*UsageError](failure) || has[*connect.SeveralError](failure) || has[*connect.UnknownError](failure) {
+	mistyped := has[*UsageError](failure) || has[*connect.SeveralError](failure) || has[*connect.UnknownError](failure)
+	if !hasKey || ctx.Err() != nil || mistyped {
 		return failure
 	}
 	if err := s.FindArchive(ctx, spec); errors.Is(err, source.ErrNoLocation) {

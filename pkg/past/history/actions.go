@@ -162,7 +162,8 @@ type Selected struct {
 func (l *Log) Select(id ActionID, f Filter, since time.Time) (*Selected, error) {
 	if revision := id.Revision(); len(l.writesNamed(id)) > 1 {
 		return nil, command.WithHint(fmt.Errorf("several actions in a gap of the recording have the ID %s; nothing was changed", id),
-			"choose by namespace, or by types and names: %s", rerun.Set("--since", rerun.From(&revision)).Set("--namespace", rerun.Namespace).Without(string(id), "--yes"))
+			"choose by namespace, or by types and names: %s",
+			rerun.Set("--since", rerun.From(&revision)).Set("--namespace", rerun.Namespace).Without(string(id), "--yes"))
 	}
 	s, chosen, named := &Selected{}, map[*Write]bool{}, l.writeOf(id)
 	for _, a := range slices.Backward(l.actions) {

@@ -158,7 +158,8 @@ func (l *Log) findUndeletions() {
 		earliest, latest := l.timeAround(w.Revision)
 		deleted := gone[w.meta.UID] > 0 && gone[w.meta.UID] < w.Revision
 		old := w.dated && earliest.Sub(w.earliest) > undeletedAfter
-		if deleted || (old || together) && !l.in.Recorded {
+		guessed := (old || together) && !l.in.Recorded
+		if deleted || guessed {
 			w.Client, w.earliest, w.latest, w.dated = apiwrite.FieldManager, earliest, latest, false
 		}
 	}

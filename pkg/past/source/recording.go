@@ -105,7 +105,7 @@ func (l *lineage) recordedGapAt(m Moment) *recordedGap {
 		g := recordedGap{breakBetween(l.line[i], c), ended(l.line[i])}
 		byTime := m.hasTime() && m.at.After(g.began) && m.at.Before(g.At)
 		byRevision := g.Before < m.revision && m.revision <= g.result()
-		if c.Timeline.ID.IsRecording() && !g.Restored && (byTime || byRevision) {
+		if inside := byTime || byRevision; inside && c.Timeline.ID.IsRecording() && !g.Restored {
 			return &g
 		}
 	}
@@ -131,7 +131,7 @@ func checkDelays(c *past.Coverage, from, to Moment) error {
 		return nil
 	}
 	for _, d := range c.Delays {
-		isIn := func(m Moment) bool { return m.hasTime() && !m.orKept && m.at.After(d.From) && m.at.Before(d.To) }
+		isIn := func(m Moment) bool { return !m.orKept && m.at.After(d.From) && m.at.Before(d.To) }
 		switch start, end := stamp(d.From), stamp(d.To.Add(time.Second)); {
 		case isIn(from):
 			return limitInGap(d, from, rerun.Set("--since", rerun.From(&start)))

@@ -259,6 +259,12 @@ func (c *cluster) checkNewVersion(t *testing.T) {
 	if got := c.Kubectl(t, "", "get", "-n", "gaps", "parts.v2.example.org", "-o", "jsonpath={.items[*].new}"); got != "kept" {
 		t.Errorf("the new version's field is %q", got)
 	}
+	time.Sleep(pause)
+	since := c.advance(t)
+	c.Kubectl(t, "", "delete", "crd", "parts.example.org")
+	if out, ok := c.run(t, "undo", "--since", fmt.Sprint(since), "-n", "gaps", "--yes"); ok || !strings.Contains(out, "some objects stay deleted") {
+		t.Error("the undo of a namespace doesn't name what went with a definition")
+	}
 }
 
 // checkDelay suspends the writer during a deletion. A period that begins after the deletion doesn't bring it back.
