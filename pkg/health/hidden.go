@@ -5,7 +5,6 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 )
 
 // hiddenFullAt is the share of a provider's limit, in percent, from which a hidden etcd gets a warning. It never gets more than that,
@@ -17,7 +16,8 @@ func HiddenVerdict(summary string, size, quota int64) Verdict {
 	v := Verdict{Level: etcd.LevelUnmeasured, State: etcd.Unknown, Summary: summary}
 	if quota > 0 && 100*size >= hiddenFullAt*quota {
 		v.Level = etcd.LevelWarning
-		v.Reasons = []string{fmt.Sprintf("the database's file has %s of the provider's usual limit, including its free pages", render.Percent(size, quota))}
+		v.Reasons = []string{fmt.Sprintf("the database's file has %.1f%% of the provider's usual limit, including its free pages",
+			100*float64(size)/float64(quota))}
 		v.Fix = command.Textf("see what fills it: %s", command.New(command.Kubernetes, "top"))
 	}
 	return v
