@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,12 +60,12 @@ type recording struct {
 	current    time.Time // when all was last known to be recorded, by the time of day, which also counts a suspended machine
 
 	mu        sync.Mutex
-	followers map[string]*follower // by their folders; nil before the first discovery
-	leftOut   []past.LeftOut       // by the last discovery
-	sent      []past.LeftOut       // as the recording has them
-	due       time.Time            // of the next discovery
-	redefined map[string]bool      // the names of the definitions that have changed since the last discovery
-	behind    bool                 // a type is about to be watched again
+	followers map[string]*follower        // by their folders; nil before the first discovery
+	leftOut   []past.LeftOut              // by the last discovery
+	sent      []past.LeftOut              // as the recording has them
+	due       time.Time                   // of the next discovery
+	redefined map[string]segment.Revision // the first change of each definition since the last discovery, by its name
+	behind    bool                        // a type is about to be watched again
 }
 
 // Changes passes all changes after a revision to take, until ctx ends. It goes on while the API server is away. report is called
@@ -72,7 +73,7 @@ type recording struct {
 func (r *Recorder) Changes(ctx context.Context, after segment.Progress, id segment.Identity, take func(segment.Record) error, report func(RecordState)) error {
 	c := &recording{Recorder: r, identity: id, report: report, entries: make(chan recorded), head: after.Revision, discovered: after.Revision, behind: true}
 	after.Time = after.Time.Round(0)
-	c.current, c.redefined = after.Time, map[string]bool{}
+	c.current, c.redefined = after.Time, map[string]segment.Revision{}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return c.supervise(ctx) })
 	group.Go(func() error { return c.collect(ctx, &sequence{clock: r.clusterTime, last: after}, take) })
@@ -90,7 +91,8 @@ func (c *recording) collect(ctx context.Context, q *sequence, take func(segment.
 		case e := <-c.entries:
 			q.add(e)
 			if strings.Contains(e.key, "/"+definitions+"/") {
-				c.locked(func() { c.due, c.redefined[path.Base(e.key)] = time.Time{}, true })
+				name := path.Base(e.key)
+				c.locked(func() { c.due, c.redefined[name] = time.Time{}, cmp.Or(c.redefined[name], e.revision) })
 			}
 			if !q.isFull() {
 				continue
@@ -187,10 +189,10 @@ func (c *recording) look(ctx context.Context) error {
 
 // discover starts the followers of new types, and ends those of types that are gone.
 func (c *recording) discover(ctx context.Context) error {
-	var redefined map[string]bool
-	c.locked(func() { redefined, c.redefined = c.redefined, map[string]bool{} })
-	hasChanged := func(t *table) bool { return redefined[t.resource.GroupResource().String()] }
-	stays := func(t *table) bool { f := c.followers[t.folder]; return f != nil && !f.hasEnded() && !hasChanged(t) }
+	var redefined map[string]segment.Revision
+	c.locked(func() { redefined, c.redefined = c.redefined, map[string]segment.Revision{} })
+	changeOf := func(t *table) int64 { return int64(redefined[t.resource.GroupResource().String()]) }
+	stays := func(t *table) bool { f := c.followers[t.folder]; return f != nil && !f.hasEnded() && changeOf(t) == 0 }
 	tables, leftOut, err := c.types(ctx, stays)
 	if err != nil {
 		c.locked(func() { maps.Copy(c.redefined, redefined) })
@@ -206,8 +208,9 @@ func (c *recording) discover(ctx context.Context) error {
 			f = &follower{position: int64(c.discovered), unsent: isIn(c.leftOut, t.folder)}
 			f.isNew = c.followers != nil && !f.unsent
 		}
-		if f.done != nil && hasChanged(t) && f.resource != t.resource { // the old version may lack the new one's fields
+		if f.done != nil && changeOf(t) > 0 {
 			f.stop()
+			f.redefined = cmp.Or(f.redefined, changeOf(t))
 		}
 		if f.done == nil || f.hasEnded() {
 			c.start(ctx, f, t)

@@ -37,6 +37,8 @@ type follower struct {
 	objects  map[string]knownState // by key; nil before the first list
 	isNew    bool                  // the type had no objects at position
 	unsent   bool                  // the recording lacks its objects at position
+	// redefined is the revision at which the type's definition has changed, until what was sent since then is read again.
+	redefined int64
 
 	trouble atomic.Pointer[trouble] // nil while it watches
 	cancel  context.CancelFunc
@@ -91,12 +93,35 @@ func (f *follower) follow(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := f.readAgain(ctx); err != nil {
+		return err
+	}
 	err := f.watch(ctx)
 	if !apierrors.IsResourceExpired(err) && !apierrors.IsGone(err) {
 		return err
 	}
 	f.trouble.CompareAndSwap(nil, &trouble{since: time.Now()})
 	return f.catchUp(ctx, oldestCached(err))
+}
+
+// readAgain sends the objects once more that were written since their definition has changed. A watch that was open at that moment
+// goes on for a second with the old schema or version, and drops the fields that this lacks.
+func (f *follower) readAgain(ctx context.Context) error {
+	if f.redefined == 0 {
+		return nil
+	}
+	written := map[string]bool{}
+	for key, state := range f.objects {
+		if state.revision > f.redefined {
+			written[key] = true
+		}
+	}
+	err := f.sendValues(ctx, written, f.position)
+	if err != nil && !errors.Is(err, past.ErrForgotten) { // the next full backup has them
+		return err
+	}
+	f.redefined = 0
+	return nil
 }
 
 // begin finds out which objects there are at the position.

@@ -241,7 +241,8 @@ func (c *cluster) checkFailingType(t *testing.T, r *recording) {
 	awaitVerdict("1")
 }
 
-// checkNewVersion gives a definition a new stored version with another field. An object that is then deleted comes back with it.
+// checkNewVersion gives a definition a new stored version with another field. An object that is then deleted comes back with it, also if
+// it was written in the same second. At last, the definition is deleted.
 func (c *cluster) checkNewVersion(t *testing.T) {
 	const (
 		definition = `{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "parts.example.org"},
@@ -258,6 +259,16 @@ func (c *cluster) checkNewVersion(t *testing.T) {
 	c.run(t, "undelete", "parts/a", "-n", "gaps", "--yes")
 	if got := c.Kubectl(t, "", "get", "-n", "gaps", "parts.v2.example.org", "-o", "jsonpath={.items[*].new}"); got != "kept" {
 		t.Errorf("the new version's field is %q", got)
+	}
+	wider := fmt.Sprintf(definition, fmt.Sprintf(version+","+version, "v1", false, "old", "v2", true, "newer"))
+	c.Kubectl(t, "", "apply", "-n", "gaps", "--validate=false",
+		"-f", c.file(t, wider), "-f", c.file(t, `{"apiVersion": "example.org/v2", "kind": "Part", "metadata": {"name": "b"}, "newer": "kept"}`))
+	time.Sleep(2 * pause)
+	want := c.Kubectl(t, "", "get", "-n", "gaps", "parts.v2.example.org", "b", "-o", "jsonpath={.newer}")
+	c.Kubectl(t, "", "delete", "-n", "gaps", "parts", "b")
+	c.run(t, "undelete", "parts/b", "-n", "gaps", "--yes")
+	if got := c.Kubectl(t, "", "get", "-n", "gaps", "parts.v2.example.org", "b", "-o", "jsonpath={.newer}"); got != want {
+		t.Errorf("the field that was written together with its definition is %q, and was %q", got, want)
 	}
 	time.Sleep(pause)
 	since := c.advance(t)
