@@ -80,7 +80,7 @@ func (r *reversion) readBack(ctx context.Context, result *RevertResult) error {
 			"bring it back: %s", r.withSource("undelete", objectArgs(r.Target.Object)...))
 	case err != nil:
 		return command.WithHint(fmt.Errorf("%s was changed back, but can't be read again: %w", r.name(), err),
-			"see whether it is as it was: %s", r.atRevision("diff"))
+			"see whether anything is left to do: %s", r.atRevision("revert"))
 	case now.GetDeletionTimestamp() != nil:
 		return r.beingDeleted(now, "only its content was changed back")
 	}
