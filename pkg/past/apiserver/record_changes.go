@@ -1,7 +1,6 @@
 package apiserver
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/deadline"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/past"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/registry"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 )
 
@@ -60,12 +60,12 @@ type recording struct {
 	current    time.Time // when all was last known to be recorded, by the time of day, which also counts a suspended machine
 
 	mu        sync.Mutex
-	followers map[string]*follower        // by their folders; nil before the first discovery
-	leftOut   []past.LeftOut              // by the last discovery
-	sent      []past.LeftOut              // as the recording has them
-	due       time.Time                   // of the next discovery
-	redefined map[string]segment.Revision // the first change of each definition since the last discovery, by its name
-	behind    bool                        // a type is about to be watched again
+	followers map[string]*follower // by their folders; nil before the first discovery
+	leftOut   []past.LeftOut       // by the last discovery
+	sent      []past.LeftOut       // as the recording has them
+	due       time.Time            // of the next discovery
+	defined   map[string]int64     // the generations of the definitions that have changed, by their names
+	behind    bool                 // a type is about to be watched again
 }
 
 // Changes passes all changes after a revision to take, until ctx ends. It goes on while the API server is away. report is called
@@ -73,7 +73,7 @@ type recording struct {
 func (r *Recorder) Changes(ctx context.Context, after segment.Progress, id segment.Identity, take func(segment.Record) error, report func(RecordState)) error {
 	c := &recording{Recorder: r, identity: id, report: report, entries: make(chan recorded), head: after.Revision, discovered: after.Revision, behind: true}
 	after.Time = after.Time.Round(0)
-	c.current, c.redefined = after.Time, map[string]segment.Revision{}
+	c.current, c.defined = after.Time, map[string]int64{}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return c.supervise(ctx) })
 	group.Go(func() error { return c.collect(ctx, &sequence{clock: r.clusterTime, last: after}, take) })
@@ -90,10 +90,6 @@ func (c *recording) collect(ctx context.Context, q *sequence, take func(segment.
 			return errors.Join(q.release(time.Now().AddDate(1, 0, 0), take), ctx.Err())
 		case e := <-c.entries:
 			q.add(e)
-			if strings.Contains(e.key, "/"+definitions+"/") {
-				name := path.Base(e.key)
-				c.locked(func() { c.due, c.redefined[name] = time.Time{}, cmp.Or(c.redefined[name], e.revision) })
-			}
 			if !q.isFull() {
 				continue
 			}
@@ -189,13 +185,11 @@ func (c *recording) look(ctx context.Context) error {
 
 // discover starts the followers of new types, and ends those of types that are gone.
 func (c *recording) discover(ctx context.Context) error {
-	var redefined map[string]segment.Revision
-	c.locked(func() { redefined, c.redefined = c.redefined, map[string]segment.Revision{} })
-	changeOf := func(t *table) int64 { return int64(redefined[t.resource.GroupResource().String()]) }
-	stays := func(t *table) bool { f := c.followers[t.folder]; return f != nil && !f.hasEnded() && changeOf(t) == 0 }
+	var defined map[string]int64
+	c.locked(func() { defined = maps.Clone(c.defined) })
+	stays := func(t *table) bool { f := c.followers[t.folder]; return f != nil && !f.hasEnded() && !f.isRedefined() }
 	tables, leftOut, err := c.types(ctx, stays)
 	if err != nil {
-		c.locked(func() { maps.Copy(c.redefined, redefined) })
 		return err
 	}
 	isIn := func(list []past.LeftOut, folder string) bool {
@@ -208,12 +202,11 @@ func (c *recording) discover(ctx context.Context) error {
 			f = &follower{position: int64(c.discovered), unsent: isIn(c.leftOut, t.folder)}
 			f.isNew = c.followers != nil && !f.unsent
 		}
-		if f.done != nil && changeOf(t) > 0 {
+		if f.done != nil && f.isRedefined() {
 			f.stop()
-			f.redefined = cmp.Or(f.redefined, changeOf(t))
 		}
 		if f.done == nil || f.hasEnded() {
-			c.start(ctx, f, t)
+			c.start(ctx, f, t, defined)
 		}
 		next[t.folder] = f
 	}
@@ -231,7 +224,14 @@ func (c *recording) discover(ctx context.Context) error {
 	return err
 }
 
-func (c *recording) start(ctx context.Context, f *follower, t *table) {
+// start runs a follower. defined is [recording.defined] as it was before the table was discovered.
+func (c *recording) start(ctx context.Context, f *follower, t *table, defined map[string]int64) {
+	name := t.resource.GroupResource().String()
+	generation := defined[name]
+	f.sees, f.isRedefined = c.noteDefinition, func() (differs bool) {
+		c.locked(func() { differs = c.defined[name] != generation })
+		return differs
+	}
 	f.table, f.out, f.sizes, f.done = t, c.entries, &c.sizes, make(chan struct{})
 	f.gap = func(name string, revision int64) {
 		c.sendLoss(ctx, past.Coverage{Gaps: []string{name}}, segment.Revision(revision))
@@ -243,6 +243,20 @@ func (c *recording) start(ctx context.Context, f *follower, t *table) {
 		defer cancel()
 		f.run(running)
 	}()
+}
+
+// noteDefinition has the types discovered again if an entry is that of a definition. One that is being deleted keeps its schema.
+func (c *recording) noteDefinition(e recorded) {
+	if !strings.Contains(e.key, "/"+definitions+"/") {
+		return
+	}
+	meta, err := registry.Metadata(e.value)
+	c.locked(func() {
+		c.due = time.Time{}
+		if err == nil && meta.DeletionTimestamp == nil {
+			c.defined[path.Base(e.key)] = meta.Generation
+		}
+	})
 }
 
 func (f *follower) stop() {

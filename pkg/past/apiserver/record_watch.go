@@ -26,19 +26,24 @@ const (
 	longestPause = 2 * time.Second
 )
 
+// errRedefined ends a follower. A watch that is open when a definition changes goes on for a second with the old schema and version,
+// and drops the fields that those lack.
+var errRedefined = errors.New("their definition has changed")
+
 // follower reads the changes of one type. It keeps the identity of each object, to find what differs if it has missed some.
 type follower struct {
 	*table
 	out   chan<- recorded
 	sizes *seenSizes
 	gap   func(name string, revision int64) // is called after the differences that a list at that revision has shown
+	sees  func(recorded)                    // is called before each entry is sent
+	// isRedefined reports whether the type's definition has changed since the follower was started.
+	isRedefined func() bool
 
 	position int64                 // all changes up to this revision were sent
 	objects  map[string]knownState // by key; nil before the first list
 	isNew    bool                  // the type had no objects at position
 	unsent   bool                  // the recording lacks its objects at position
-	// redefined is the revision at which the type's definition has changed, until what was sent since then is read again.
-	redefined int64
 
 	trouble atomic.Pointer[trouble] // nil while it watches
 	cancel  context.CancelFunc
@@ -63,7 +68,7 @@ func stateOf(s sighting) knownState {
 	return knownState{maphash.String(uidSeed, string(s.life.uid)), s.revision}
 }
 
-// run follows the type until ctx ends, or until the API server no longer serves it in this version.
+// run follows the type until ctx ends, until its definition changes, or until the API server no longer serves it in this version.
 func (f *follower) run(ctx context.Context) {
 	defer close(f.done)
 	for pause := retryPause; ; pause = min(2*pause, longestPause) {
@@ -74,7 +79,7 @@ func (f *follower) run(ctx context.Context) {
 			since = earlier.since
 		}
 		f.trouble.Store(&trouble{since, err})
-		if apierrors.IsNotFound(err) {
+		if apierrors.IsNotFound(err) || errors.Is(err, errRedefined) {
 			return
 		}
 		if time.Since(began) > longestPause {
@@ -93,35 +98,12 @@ func (f *follower) follow(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := f.readAgain(ctx); err != nil {
-		return err
-	}
 	err := f.watch(ctx)
 	if !apierrors.IsResourceExpired(err) && !apierrors.IsGone(err) {
 		return err
 	}
 	f.trouble.CompareAndSwap(nil, &trouble{since: time.Now()})
 	return f.catchUp(ctx, oldestCached(err))
-}
-
-// readAgain sends the objects once more that were written since their definition has changed. A watch that was open at that moment
-// goes on for a second with the old schema or version, and drops the fields that this lacks.
-func (f *follower) readAgain(ctx context.Context) error {
-	if f.redefined == 0 {
-		return nil
-	}
-	written := map[string]bool{}
-	for key, state := range f.objects {
-		if state.revision > f.redefined {
-			written[key] = true
-		}
-	}
-	err := f.sendValues(ctx, written, f.position)
-	if err != nil && !errors.Is(err, past.ErrForgotten) { // the next full backup has them
-		return err
-	}
-	f.redefined = 0
-	return nil
 }
 
 // begin finds out which objects there are at the position.
@@ -198,6 +180,9 @@ func (f *follower) take(ctx context.Context, event watch.Event) error {
 		return nil
 	default:
 	}
+	if f.isRedefined() {
+		return errRedefined
+	}
 	s, err := f.sight(event.Object)
 	if err != nil {
 		return err
@@ -216,6 +201,7 @@ func (f *follower) take(ctx context.Context, event watch.Event) error {
 // send passes on a change, and notes the object's new state.
 func (f *follower) send(ctx context.Context, e recorded, state knownState) error {
 	e.arrived = time.Now()
+	f.sees(e)
 	f.sizes.add(f.folder, e.value)
 	select {
 	case f.out <- e:

@@ -263,9 +263,9 @@ func (c *cluster) checkNewVersion(t *testing.T) {
 	wider := fmt.Sprintf(definition, fmt.Sprintf(version+","+version, "v1", false, "old", "v2", true, "newer"))
 	c.Kubectl(t, "", "apply", "-n", "gaps", "--validate=false",
 		"-f", c.file(t, wider), "-f", c.file(t, `{"apiVersion": "example.org/v2", "kind": "Part", "metadata": {"name": "b"}, "newer": "kept"}`))
-	time.Sleep(2 * pause)
 	want := c.Kubectl(t, "", "get", "-n", "gaps", "parts.v2.example.org", "b", "-o", "jsonpath={.newer}")
 	c.Kubectl(t, "", "delete", "-n", "gaps", "parts", "b")
+	time.Sleep(pause)
 	c.run(t, "undelete", "parts/b", "-n", "gaps", "--yes")
 	if got := c.Kubectl(t, "", "get", "-n", "gaps", "parts.v2.example.org", "b", "-o", "jsonpath={.newer}"); got != want {
 		t.Errorf("the field that was written together with its definition is %q, and was %q", got, want)
