@@ -149,6 +149,25 @@ func sameCluster(ctx context.Context, r Request) (other error) {
 	return other
 }
 
+// ErrWaiting means that changes would be lost with a recorder's pod, which has no folder on its node.
+var ErrWaiting = errors.New("the agent has changes that wait for the store, and they would be lost with its pod")
+
+// CheckUploaded returns [ErrWaiting] if the installed agent is a recorder whose store doesn't take its changes.
+func (in *Installer) CheckUploaded(ctx context.Context, installed Installed) error {
+	if installed.Recorder.Deployment == nil {
+		return nil
+	}
+	pods, err := in.podsOf(ctx, installed.pods())
+	if err == nil && slices.ContainsFunc(Ask(ctx, in.Dial, pods, deadline.Scale(ctx, askLimit)), Agent.isStuck) {
+		return ErrWaiting
+	}
+	return err
+}
+
+func (a Agent) isStuck() bool {
+	return a.Report != nil && a.Report.Waiting > 0 && a.Report.Problem != ""
+}
+
 // WaitingChanges warns of installed agents that have changes which the store has not taken yet, or can't be asked.
 func (in *Installer) WaitingChanges(ctx context.Context, installed Installed) (warnings []warning.Warning) {
 	if installed.Template() == nil {
@@ -161,7 +180,7 @@ func (in *Installer) WaitingChanges(ctx context.Context, installed Installed) (w
 			err.Error())}
 	}
 	for _, a := range Ask(ctx, in.Dial, pods, deadline.Scale(ctx, askLimit)) {
-		if r := a.Report; r != nil && r.Waiting > 0 && r.Problem != "" {
+		if a.isStuck() {
 			warnings = append(warnings, warning.Advisory(warning.Cost, "the agent on %s has changes that wait for the store. They are lost when it ends, "+
 				"unless a new agent on that node can upload them: if you can, let it upload them first", a.Node))
 		}

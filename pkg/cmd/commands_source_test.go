@@ -192,6 +192,10 @@ func TestPrintedCommandsRun(t *testing.T) {
 	values["export"] = slices.Concat([]string{"export"}, flags.Archive, []string{"--latest", "--bump-revision", "1000000000", "-f", dir + "/raised.db"})
 	values["strconv.Itoa(revisionBump)"], values["raised.db"] = []string{"1000000000"}, []string{dir + "/for-talos.db"}
 	values["makeDirs"] = []string{"restore", "--from-file", dir + "/snapshot.db", "--out-dir", dir + "/by-hand"}
+	values["record"] = []string{"backup", "--through-api", "--follow", "--archive", dir + "/recording", "--recipient", recipient, "--keep-within", "7d"}
+	values["keyFile"] = []string{dir + "/key"}
+	values["store.RecordingFolder"], values[`strings.Join(writer.Report.Unrecorded, ",")`] = []string{"through-api"}, []string{"secrets"}
+	values["strconv.FormatInt(e.First, 10)"] = []string{"2"}
 	values["sameWay"] = []string{"recover", "status"}
 	values["v.Argument()"], values["MEMBER"] = []string{member.Name}, []string{member.Name}
 	values["ARCHIVE-NAME"] = []string{"prod-2"}
@@ -222,6 +226,9 @@ func TestPrintedCommandsRun(t *testing.T) {
 				default:
 					t.Errorf("%s: say in values what %s may be", file, text)
 				}
+			}
+			if len(args) == 0 {
+				return true
 			}
 			printed := command.New(needsOf(call.Args[0]), args...)
 			if line := printed.With(flags); !seen[line] {

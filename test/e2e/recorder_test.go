@@ -102,6 +102,7 @@ func TestRecorder(t *testing.T) {
 	o.expect("agent install --through-api --leave-out Secret --yes", 0, "left out secrets")
 	time.Sleep(15 * time.Second)
 	o.run("at 12s --identity archive-key.txt -- kubectl get secrets -n shop").wantStderr(t, "not recorded")
+	o.checkUninstallWaits()
 	o.expect("agent uninstall --through-api --yes", 0)
 	o.expect(installRecorder+" --dry-run", 0, "left out secrets")
 	if left := kubectl(t, "get", "deployments,secrets,clusterroles,clusterrolebindings", "-A", "-o", "name"); strings.Contains(left, "kubectl-etcd") {
@@ -189,4 +190,23 @@ func dumpShop(t *testing.T) []shopObject {
 		t.Fatal(err)
 	}
 	return list.Items
+}
+
+// checkUninstallWaits takes the store away. The agent can't be removed until that has taken its changes.
+func (o *operator) checkUninstallWaits() {
+	const plan = "agent uninstall --through-api --dry-run"
+	await := func(what string, refused bool) {
+		eventually(o.t, 3*time.Minute, what, func() error {
+			if got := o.run(plan); (got.code != 0) != refused {
+				return fmt.Errorf("the exit code is %d", got.code)
+			}
+			return nil
+		})
+	}
+	o.store.away.Store(true)
+	await("uninstall refuses", true)
+	o.run(plan).wantStderr(o.t, "wait for the store")
+	o.expect(plan+" --overrule data-loss", 0)
+	o.store.away.Store(false)
+	await("the changes are stored", false)
 }

@@ -54,8 +54,9 @@ func (o *agentOptions) findCluster(ctx context.Context) (discover.Cluster, *conn
 }
 
 func recordYourself(more ...string) command.Command {
-	words := []string{"backup", "--through-api", "--follow", "--archive", rerun.Location.String(), "--recipient", rerun.Key.String(), "--keep-within", "7d"}
-	return command.New(command.Kubernetes, append(words, more...)...)
+	record := []string{"backup", "--through-api", "--follow", "--archive", rerun.Location.String(), "--recipient", rerun.Key.String(), "--keep-within", "7d"}
+	record = append(record, more...)
+	return command.New(command.Kubernetes, record...)
 }
 
 // nameRecorder sets the agent's name and namespace to those of the installed one, or else to the defaults, as far as the user has
@@ -208,9 +209,9 @@ func (o *installOptions) viewRecording(s *render.Screen, r *agent.Result) {
 		return
 	}
 	s.Result(render.Good, "ok", recorded+", for undo; this is no backup of etcd")
-	key := "FILE"
+	keyFile := "FILE"
 	if len(o.key.identities) > 0 && len(o.Identities) < 2 {
-		key = o.key.file
+		keyFile = o.key.file
 	}
-	s.Next("Later", "see what has happened: "+command.New(command.Kubernetes, "history", "--identity", key).With(o.HintFlags))
+	s.Next("Later", "see what has happened: "+command.New(command.Kubernetes, "history", "--identity", keyFile).With(o.HintFlags))
 }

@@ -173,11 +173,11 @@ func (s *agentSite) explain(err error, flags command.Flags) error {
 		return command.WithHint(err, "name an image that the nodes can pull: %s", rerun.Set("--image", rerun.Image))
 	case errors.Is(err, agent.ErrNotStarted), errors.Is(err, agent.ErrNotReadBack):
 		command.ReplaceFlags(&flags.Cluster, "program") // uninstall copies none
-		words := []string{"agent", "uninstall"}
+		remove := command.New(command.Kubernetes, "agent", "uninstall")
 		if s.cluster.Name == store.RecordingFolder {
-			words = append(words, "--through-api")
+			remove = command.New(command.Kubernetes, "agent", "uninstall", "--through-api")
 		}
-		uninstall := command.Textf("%s", command.New(command.Kubernetes, words...)).With(flags)
+		uninstall := command.Textf("%s", remove).With(flags)
 		return command.WithHints(err, command.Textf("read their logs: kubectl logs --prefix -n %s -l %s",
 			command.Quote(s.installed.Namespace), command.Quote("app.kubernetes.io/instance="+s.installed.Name)),
 			command.Textf("the agents keep trying; fix the cause, then run this again: %s", rerun.Same()),

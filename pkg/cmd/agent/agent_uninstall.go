@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -10,6 +11,8 @@ import (
 
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/agent"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/cmd/cli"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command"
+	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/hint"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/command/rerun"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/render"
 	"github.com/kubectl-etcd/kubectl-etcd/pkg/warning"
@@ -24,7 +27,7 @@ The archive and your private key stay, so you can still restore from them.`
 // uninstallOptions are the options of "kubectl etcd agent uninstall".
 type uninstallOptions struct {
 	agentOptions
-	yes bool
+	yes, losesChanges bool
 }
 
 func newAgentUninstallCommand(s *cli.Session) *cobra.Command {
@@ -42,11 +45,12 @@ func newAgentUninstallCommand(s *cli.Session) *cobra.Command {
 	cli.AddYes(c.Flags(), &o.yes)
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the plan, and change nothing")
 	cli.AddCheck(c.Flags(), &o.force, rerun.Owner, "Argo CD, Flux or Cluster API would undo it")
+	cli.AddCheck(c.Flags(), &o.losesChanges, rerun.DataLoss, "the recording agent has changes that the store has not taken")
 	o.flags = c.Flags()
 	o.addAgentName(o.flags)
 	o.addThroughAPI()
 	o.AddSomeFlags(c.Flags(), findFlags+" helper-image")
-	declareInCluster(s, c, "agent-name agent-namespace dry-run helper-image overrule=owner through-api", onlyForEtcd(""))
+	declareInCluster(s, c, "agent-name agent-namespace dry-run helper-image overrule=data-loss overrule=owner through-api", onlyForEtcd(""))
 	return c
 }
 
@@ -61,6 +65,16 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 		return o.Print(o.object(plan), func(s *render.Screen) {
 			s.Result(render.Good, "ok", fmt.Sprintf("nothing to remove: there is no agent %s/%s", o.space, o.name))
 		})
+	}
+	if !o.losesChanges {
+		err = site.CheckUploaded(ctx, site.installed)
+	}
+	if errors.Is(err, agent.ErrWaiting) {
+		return command.WithHints(fmt.Errorf("nothing was changed, because %w", err), command.Textf("see why the store fails: %s", hint.SeeAgents),
+			command.Textf("to give those changes up: %s", rerun.Overrule(rerun.DataLoss)))
+	}
+	if err != nil {
+		return err
 	}
 	plan.Warnings = append(site.WaitingChanges(ctx, site.installed), site.warnings...)
 	if site.installed.Options().Heartbeat != "" {

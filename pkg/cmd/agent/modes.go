@@ -49,8 +49,10 @@ func declareInCluster(s *cli.Session, c *cobra.Command, always string, modes ...
 }
 
 func declareInstall(s *cli.Session, c *cobra.Command) {
+	forEtcd := onlyForEtcd("defrag node node-files-folder " + etcdFlags)
+	forEtcd.Uses = "helper-image" // printed commands have it, if the user has given it
 	declareInCluster(s, c, "agent-name agent-namespace dry-run image overrule=owner sign skip-store-check through-api "+daemonFlags+" "+podFlags,
-		recording, onlyForEtcd("defrag helper-image node node-files-folder "+etcdFlags), withCronJob, withBucket, withEncryption,
+		recording, forEtcd, withCronJob, withBucket, withEncryption,
 		cli.Mode{Name: "without --image and --through-api", On: cli.Without("image through-api"), Uses: "program"})
 }
 

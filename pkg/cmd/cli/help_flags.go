@@ -56,13 +56,17 @@ var families = []family{
 	{"verify", "archive-name scratch-dir store-ca timeline trusted-writer"},
 	{"restore", "from-data-dir from-wal-dir to-revision"},
 	{"backup", "every flush keep-all metrics no-encryption rate recipient spool-max"},
+	{"agent manifest", "agent-name agent-namespace agent-port node-files-folder node-files-recipient prove-every schedule"},
+	{"agent install", "drop-recipient env-from heartbeat-from keep-within leave-out node service-account sign-key-from store-node-files"},
 }
 
 // writeOwnFlags explains the flags of a command, except for those of some families. It returns those that it has explained.
 func writeOwnFlags(s *render.Screen, c *cobra.Command, own *pflag.FlagSet, named []family) *pflag.FlagSet {
 	explained, elsewhere := new(pflag.FlagSet), make([]pflag.FlagSet, len(named))
 	own.VisitAll(func(f *pflag.Flag) {
-		at := slices.IndexFunc(named, func(k family) bool { return k.home != c.Name() && slices.Contains(strings.Fields(k.flags), f.Name) })
+		at := slices.IndexFunc(named, func(k family) bool {
+			return !strings.HasSuffix(c.CommandPath(), " "+k.home) && slices.Contains(strings.Fields(k.flags), f.Name)
+		})
 		if at < 0 || f.Hidden {
 			explained.AddFlag(f)
 		} else {

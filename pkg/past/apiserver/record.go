@@ -98,7 +98,38 @@ func OpenRecorder(ctx context.Context, config *rest.Config, o RecordOptions) (*R
 	if err != nil {
 		return nil, err
 	}
-	return r, r.checkRights(ctx, slices.DeleteFunc(all, func(t *table) bool { return !r.wants(t) || r.excludes(t) }))
+	if err := r.checkRights(ctx, slices.DeleteFunc(all, func(t *table) bool { return !r.wants(t) || r.excludes(t) })); err != nil {
+		return r, err
+	}
+	return r, r.checkNamespace(ctx)
+}
+
+// checkNamespace refuses a namespace that doesn't exist. Whoever may not see that has rights only in the ones that do.
+func (r *Recorder) checkNamespace(ctx context.Context) error {
+	if r.options.Namespace == "" {
+		return nil
+	}
+	uid, err := r.namespaceUID(ctx, r.options.Namespace)
+	if err == nil && uid == "" {
+		return fmt.Errorf("the cluster has no namespace %q", r.options.Namespace)
+	}
+	if apierrors.IsForbidden(err) {
+		return nil
+	}
+	return err
+}
+
+// namespaceUID returns "" if the namespace doesn't exist.
+func (r *Recorder) namespaceUID(ctx context.Context, name string) (uid string, err error) {
+	err = r.source.request(ctx, func(ctx context.Context) error {
+		options := metav1.ListOptions{FieldSelector: scope{name: name}.selector()}
+		list, err := r.source.names.Resource(schema.GroupVersionResource{Version: "v1", Resource: "namespaces"}).List(ctx, options)
+		if err == nil && len(list.Items) > 0 {
+			uid = string(list.Items[0].UID)
+		}
+		return err
+	})
+	return uid, err
 }
 
 // checkRights chooses the table whose revisions count. One Role rarely allows every type, so a namespace needs only some.
@@ -224,14 +255,7 @@ func (r *Recorder) Head(ctx context.Context) (segment.Revision, error) {
 // Identify returns what tells the cluster from others. Its ID is a hash of the UID of the namespace kube-system, or else of the API
 // server's certificate authority or address.
 func (r *Recorder) Identify(ctx context.Context) (id segment.Identity, err error) {
-	err = r.source.request(ctx, func(ctx context.Context) error {
-		options := metav1.ListOptions{FieldSelector: scope{name: metav1.NamespaceSystem}.selector()}
-		list, err := r.source.names.Resource(schema.GroupVersionResource{Version: "v1", Resource: "namespaces"}).List(ctx, options)
-		if err == nil && len(list.Items) > 0 {
-			id.KubeSystemUID = string(list.Items[0].UID)
-		}
-		return err
-	})
+	id.KubeSystemUID, err = r.namespaceUID(ctx, metav1.NamespaceSystem)
 	if err != nil && !apierrors.IsForbidden(err) {
 		return id, fmt.Errorf("read the namespace kube-system: %w", err)
 	}

@@ -43,13 +43,7 @@ func TestAccidents(t *testing.T) {
 
 // eachSeed runs a drill for the seeds of the flags, or else for some fixed ones. It gives each a cluster that encrypts Secrets, or not.
 func eachSeed(t *testing.T, seeds []uint64, isEncrypted func(seed uint64) bool, drill func(*testing.T, *cluster, uint64)) {
-	if *program == "" {
-		*program = filepath.Join(t.TempDir(), "kubectl-etcd")
-		defer func() { *program = "" }()
-		if out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", *program, "../../../cmd/kubectl-etcd").CombinedOutput(); err != nil {
-			t.Fatalf("build: %v\n%s", err, out)
-		}
-	}
+	buildProgram(t)
 	if !slices.Contains([]role{"", administrator, developer}, role(*as)) {
 		t.Fatalf("-as must be %s or %s", administrator, developer)
 	}
@@ -334,4 +328,17 @@ func advice(out string) []string {
 		return nil
 	}
 	return strings.Fields(strings.ReplaceAll(found[1], "'", ""))
+}
+
+// buildProgram builds the program for one test, unless a flag names it.
+func buildProgram(t *testing.T) {
+	if *program != "" {
+		return
+	}
+	*program = filepath.Join(t.TempDir(), "kubectl-etcd")
+	t.Cleanup(func() { *program = "" })
+	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", *program, "../../../cmd/kubectl-etcd")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build: %v\n%s", err, out)
+	}
 }

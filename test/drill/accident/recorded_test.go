@@ -19,11 +19,7 @@ import (
 	"time"
 
 	"filippo.io/age"
-	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/etcd/etcdtest"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/past/apiserver"
-	"github.com/kubectl-etcd/kubectl-etcd/pkg/segment"
 	"github.com/kubectl-etcd/kubectl-etcd/test/controlplane"
 	"github.com/kubectl-etcd/kubectl-etcd/test/process"
 )
@@ -334,20 +330,22 @@ func (c *cluster) checkNoBackup(t *testing.T, r *recording) {
 	if out, ok := c.run(t, "backup", "--through-api", "--archive", r.folder, "--no-encryption"); ok || !strings.Contains(out, "always encrypted") {
 		t.Error("a recording can be plain")
 	}
+	mistyped := []string{"backup", "--through-api", "--archive", t.TempDir(), "--recipient", r.recipient, "-n", "gapps"}
+	if out, ok := c.run(t, mistyped...); ok || !strings.Contains(out, "no namespace") {
+		t.Error("a namespace that doesn't exist is recorded")
+	}
 }
 
 // TestRecordingNamesAnotherEtcd keeps Secrets in an etcd of their own, as the largest tiers of some providers do.
 func TestRecordingNamesAnotherEtcd(t *testing.T) {
-	c := controlplane.Start(t, controlplane.Selected(), "--etcd-servers-overrides=/secrets#http://"+etcdtest.StartServer(t).Etcd.Clients[0].Addr().String())
-	config, err := clientcmd.BuildConfigFromFlags("", c.Kubeconfig)
-	must(t, err)
-	recorder, err := apiserver.OpenRecorder(t.Context(), config, apiserver.RecordOptions{})
-	must(t, err)
-	head, err := recorder.Head(t.Context())
-	must(t, err)
-	base, err := recorder.Base(t.Context(), segment.Progress{Revision: head, Time: time.Now()}, t.TempDir())
-	must(t, err)
-	if must(t, base.Close()); !slices.Equal(base.Recorded.Failed, []string{"secrets"}) {
-		t.Errorf("the types that have failed are %v, and those left out %v", base.Recorded.Failed, base.Recorded.LeftOut)
+	if *as != "" {
+		t.Skip("this has no seeds")
+	}
+	buildProgram(t)
+	c := controlplane.Start(t, controlplane.Selected(), "--etcd-servers-overrides=/secrets#"+controlplane.StartEtcd(t))
+	r := newRecording(t)
+	out, err := c.Command(t.Context(), *program, "backup", "--through-api", "--archive", r.folder, "--recipient", r.recipient, "--keep-all").CombinedOutput()
+	if t.Log(string(out)); err == nil || !strings.Contains(string(out), "secrets") {
+		t.Error("the backup doesn't fail for the type that it lacks")
 	}
 }
