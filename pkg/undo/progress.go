@@ -48,6 +48,9 @@ func (u *undeleter) report(e writer.Event) {
 		u.User.Warn(warning.Advisory(warning.Cost, "the status of %s is empty until a controller writes it: %s", planner.NameSome(e.Objects), etcd.Shorten(e.Err)))
 	case writer.EventStatusFailed:
 		u.User.Warn(warning.Shortfall("the status of %s could not be written back: %s", planner.NameSome(e.Objects), etcd.Shorten(e.Err)))
+	case writer.EventFieldDropped:
+		u.User.Warn(warning.Shortfall("%s is back without %s, which its definition no longer has; undo that change of the definition, and then run: %s",
+			e.Objects[0].Object, e.Field, u.withSource("revert", objectAt(e.Objects[0].Object, e.Intact)...)))
 	case writer.EventManagersKept:
 		if apiwrite.MayPass(e.Err) {
 			u.User.Warn(warning.Shortfall("the new objects lack their field managers, so the next server-side apply may fail: %s; run this again: %s",

@@ -49,8 +49,9 @@ type item struct {
 	exists   bool          // an object has its name
 	now      types.UID     // of that object
 
-	unsure    bool  // one of our requests may have created it
-	noStatus  error // why the copy lacks its status
+	unsure    bool   // one of our requests may have created it
+	noStatus  error  // why the copy lacks its status
+	dropped   string // a field that the copy lacks
 	wrappedUp bool
 
 	refusal     error     // the last one, while it doesn't exist

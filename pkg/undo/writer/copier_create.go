@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -131,7 +132,22 @@ func (c *copier) createCopy(ctx context.Context, client dynamic.ResourceInterfac
 	}
 	made, err := apiwrite.Create(ctx, client, object, apiwrite.Options{WithStatus: it.IsCustom()})
 	it.unsure = it.unsure || err == nil || apiwrite.MayPass(err)
+	if err == nil && it.IsCustom() {
+		it.dropped = droppedField(object, made)
+	}
 	return made, err
+}
+
+// droppedField returns the path of a field that was sent, and that the API server has not stored; or "". It drops those that a
+// custom resource's schema lacks, and still answers with success.
+func droppedField(sent, stored *unstructured.Unstructured) string {
+	for _, field := range past.Compare(sent.Object, stored.Object) {
+		elsewhere := strings.HasPrefix(field.Path, ".metadata") || strings.HasPrefix(field.Path, ".status")
+		if field.Old != nil && field.New == nil && !elsewhere {
+			return field.Path
+		}
+	}
+	return ""
 }
 
 // finish records our copy. A custom resource gets its status at once, before its controller can act on an empty one for long.

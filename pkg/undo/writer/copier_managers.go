@@ -25,6 +25,9 @@ func (c *copier) wrapUp(ctx context.Context) {
 			continue
 		}
 		made, it.wrappedUp = append(made, it.Object), true
+		if it.dropped != "" {
+			c.report(Event{Kind: EventFieldDropped, Objects: []planner.Object{it.Object}, Field: it.dropped, Intact: c.plan.RevisionOf(it.Object)})
+		}
 		if apiwrite.MayPass(it.noStatus) {
 			failed.Objects, failed.Err = append(failed.Objects, it.Object), it.noStatus
 		} else if it.noStatus != nil {

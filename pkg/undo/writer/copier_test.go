@@ -340,6 +340,18 @@ func TestCopyWaitsForItsWebhook(t *testing.T) {
 	})
 }
 
+func TestAFieldThatTheSchemaDropsIsReported(t *testing.T) {
+	for name, want := range map[string][]EventKind{"storage": {EventFieldDropped}, "absent": nil} {
+		onCopySite(t, name, func(t *testing.T, s *CopySite) {
+			s.Stored = func(o *unstructured.Unstructured) { unstructured.RemoveNestedField(o.Object, "spec", name) }
+			s.copy(WithField(Thing("Widget/a"), "spec", map[string]any{"size": "2", "storage": "fast"}))
+			if !slices.Equal(s.events, want) {
+				t.Errorf("the events are %v, and should be %v", s.events, want)
+			}
+		})
+	}
+}
+
 func TestCopyKeepsTheStatusOfACustomResource(t *testing.T) {
 	for name, test := range map[string]struct {
 		refusal error

@@ -10,6 +10,8 @@ type Event struct {
 	Err     error
 	Objects []planner.Object
 	Text    string
+	Field   string
+	Intact  int64
 }
 
 // reporter gets the progress of a writer.
@@ -62,6 +64,8 @@ const (
 	EventStatusRefused
 	// EventStatusFailed: the copies of Objects have no status, because the requests kept failing: Err.
 	EventStatusFailed
+	// EventFieldDropped: the API server has not stored Field of the one copy in Objects, which had it at the revision Intact.
+	EventFieldDropped
 	// EventManagersKept: because of Err, some fields of the copies don't have their earlier managers.
 	EventManagersKept
 	// EventResourcesUnread: because of Err, the custom resources of the definitions in Objects can't be read.
