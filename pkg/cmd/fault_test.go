@@ -91,7 +91,7 @@ var sentinels = map[string]error{
 	"store.ErrDenied":       store.ErrDenied, "store.ErrWrongKeys": store.ErrWrongKeys, "store.ErrNoKeys": store.ErrNoKeys,
 	"store.ErrNoStaticKeys": store.ErrNoStaticKeys,
 	"agent.ErrHelm":         agent.ErrHelm, "agent.ErrNoNode": agent.ErrNoNode, "agent.ErrExpiringKeys": agent.ErrExpiringKeys,
-	"agent.ErrOtherNamespace": agent.ErrOtherNamespace, "agent.ErrNotPulled": agent.ErrNotPulled,
+	"agent.ErrOtherNamespace": agent.ErrOtherNamespace, "agent.ErrNotPulled": agent.ErrNotPulled, "agent.ErrWaiting": agent.ErrWaiting,
 	"agent.ErrFolderNode": agent.ErrFolderNode, "agent.ErrNotStarted": agent.ErrNotStarted, "agent.ErrNotReadBack": agent.ErrNotReadBack,
 	"recover.ErrAlone": recover.ErrAlone, "recover.ErrNotAllBack": recover.ErrNotAllBack, "recover.ErrKubelet": recover.ErrKubelet, "recover.ErrNotReady": recover.ErrNotReady,
 	"recover.ErrNotLost": recover.ErrNotLost, "maintain.ErrSameName": maintain.ErrSameName, "maintain.ErrNoList": maintain.ErrNoList,
@@ -155,6 +155,7 @@ var within = map[string]bool{
 	"writer.ErrMayBeCopy": true, "hashes.ErrUnconfirmed": true, // undelete and revert add their own hints
 
 	"agent.ErrDeployment": true, // agent adds the steps that remove it
+	"agent.ErrWaiting":    true, // uninstall adds its own hints
 
 	// health --replay adds its own hints.
 	"health.ErrNotRecording": true, "health.ErrDamagedRecording": true, "health.ErrNewerRecording": true, "health.ErrLargeRecording": true,
