@@ -146,6 +146,30 @@ func staticProgram(t *testing.T) func(context.Context) (*node.Binary, error) {
 	}
 }
 
+func TestARecorderMayEndOnlyIfItsChangesAreKnownToBeStored(t *testing.T) {
+	s := newSite(t)
+	if _, err := s.install(agent.Request{Options: agent.Options{Image: "near"}}); err != nil {
+		t.Fatal(err)
+	}
+	installed, err := s.Find(t.Context(), space, "agent")
+	if err != nil {
+		t.Fatal(err)
+	}
+	recorder := agent.Installed{Recorder: agent.NewRecorder(agent.Options{Namespace: space, Name: "agent"})}
+	recorder.Recorder.Deployment.Spec.Selector = installed.DaemonSet.Spec.Selector // the site has only these pods
+	if err := s.CheckUploaded(t.Context(), recorder); err != nil {
+		t.Errorf("while the store works: %v", err)
+	}
+	s.outage.Store(true)
+	if err := s.CheckUploaded(t.Context(), recorder); !errors.Is(err, agent.ErrWaiting) {
+		t.Errorf("during an outage: %v", err)
+	}
+	s.Dial = func(context.Context, string, string, int) (net.Conn, error) { return nil, context.DeadlineExceeded }
+	if err := s.CheckUploaded(t.Context(), recorder); !errors.Is(err, agent.ErrWaiting) {
+		t.Errorf("if the agent doesn't answer in time: %v", err)
+	}
+}
+
 func TestWaitingChangesAreNamed(t *testing.T) {
 	s := newSite(t)
 	if _, err := s.install(agent.Request{Options: agent.Options{Image: "near"}}); err != nil {

@@ -150,18 +150,27 @@ func sameCluster(ctx context.Context, r Request) (other error) {
 }
 
 // ErrWaiting means that changes would be lost with a recorder's pod, which has no folder on its node.
-var ErrWaiting = errors.New("the agent has changes that wait for the store, and they would be lost with its pod")
+var ErrWaiting = errors.New("changes that wait for the store would be lost with the agent's pod")
 
-// CheckUploaded returns [ErrWaiting] if the installed agent is a recorder whose store doesn't take its changes.
+// CheckUploaded returns [ErrWaiting] if the installed agent is a recorder whose store doesn't take its changes, or that runs and
+// can't be asked about that.
 func (in *Installer) CheckUploaded(ctx context.Context, installed Installed) error {
 	if installed.Recorder.Deployment == nil {
 		return nil
 	}
 	pods, err := in.podsOf(ctx, installed.pods())
-	if err == nil && slices.ContainsFunc(Ask(ctx, in.Dial, pods, deadline.Scale(ctx, askLimit)), Agent.isStuck) {
-		return ErrWaiting
+	if err != nil {
+		return err
 	}
-	return err
+	for _, a := range Ask(ctx, in.Dial, slices.DeleteFunc(pods, isOver), deadline.Scale(ctx, askLimit)) {
+		if a.isStuck() {
+			return ErrWaiting
+		}
+		if a.Silent != "" {
+			return fmt.Errorf("%w, and it can't be asked whether there are any: %s", ErrWaiting, a.Silent)
+		}
+	}
+	return nil
 }
 
 func (a Agent) isStuck() bool {

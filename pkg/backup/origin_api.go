@@ -68,7 +68,7 @@ func (s apiOrigin) resume(ctx context.Context) error {
 // maxAhead is how far a recording may be ahead of its cluster, because it has stored late changes with the next revisions.
 const maxAhead = 100
 
-// checkNamespace refuses a writer that would record other namespaces than the archive has, and lets it leave out the same types.
+// keepScope refuses a writer that would record other namespaces than the archive has, and lets it leave out the same types.
 func (s apiOrigin) keepScope() error {
 	if s.tip.point.Revision == 0 {
 		return nil

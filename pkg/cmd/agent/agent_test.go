@@ -44,6 +44,7 @@ func TestInstallKeepsSettings(t *testing.T) {
 	installed := []string{"--archive", "s3://old/etcd", "--archive-name", "prod", "--every=20m0s", "--recipient", old, "--keep-last", "9", "--keep-within", "72h"}
 	for flags, test := range map[string]struct{ has, lacks, secret string }{
 		"":                                 {"--archive s3://old/etcd --archive-name prod --every 20m --flush 10s", "--keep-daily", "keys"},
+		"--flush 10s":                      {"--archive-etcd main", "--keep-daily", "keys"},
 		"--flush 5s":                       {"--recipient " + old + " --keep-last 9 --keep-within 72h", "--flush 10s", "keys"},
 		"--keep-daily 3":                   {old + " --keep-last 9 --keep-daily 3 --keep-within 72h", "48h", "keys"},
 		"--keep-all":                       {"--keep-all", "--keep-within", "keys"},

@@ -70,7 +70,7 @@ func (o *uninstallOptions) run(ctx context.Context, flags *pflag.FlagSet) error 
 		err = site.CheckUploaded(ctx, site.installed)
 	}
 	if errors.Is(err, agent.ErrWaiting) {
-		return command.WithHints(fmt.Errorf("nothing was changed, because %w", err), command.Textf("see why the store fails: %s", hint.SeeAgents),
+		return command.WithHints(fmt.Errorf("nothing was changed, because %w", err), command.Textf("see the state of the agent and its store: %s", hint.SeeAgents),
 			command.Textf("to give those changes up: %s", rerun.Overrule(rerun.DataLoss)))
 	}
 	if err != nil {

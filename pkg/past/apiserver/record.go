@@ -104,7 +104,7 @@ func OpenRecorder(ctx context.Context, config *rest.Config, o RecordOptions) (*R
 	return r, r.checkNamespace(ctx)
 }
 
-// checkNamespace refuses a namespace that doesn't exist. Whoever may not see that has rights only in the ones that do.
+// checkNamespace refuses a namespace that doesn't exist. For a user who may not list namespaces, checkRights has done that.
 func (r *Recorder) checkNamespace(ctx context.Context) error {
 	if r.options.Namespace == "" {
 		return nil
